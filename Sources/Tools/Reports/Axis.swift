@@ -1,5 +1,5 @@
-/// A time axis that several charts share, so that they can stand one above the other. All times are in seconds.
-package struct TimeAxis: Sendable {
+/// An axis from left to right. Several charts can share it, so that they stand one above the other.
+package struct Axis {
     /// A time that every chart on the axis marks, such as the time of a fault.
     package struct Band: Sendable {
         package var begin: Double
@@ -20,41 +20,41 @@ package struct TimeAxis: Sendable {
         }
     }
 
-    package let begin: Double
-    package let end: Double
-    private let bands: [Band]
-    /// The labels count in this unit: 1 = seconds, 60 = minutes.
-    private let unit: Double
     private let scale: Scale
+    private let text: (Double) -> String
+    private var bands: [Band] = []
+    /// What the scale counts in: 60 if it shows seconds as minutes.
+    private var unit = 1.0
 
-    /// An axis that ends at 0 shows the time until now: its times are negative, and its charts are drawn again and
-    /// again.
+    /// - Parameter text: writes a value for people.
+    package init(_ scale: Scale, text: @escaping (Double) -> String) {
+        self.scale = scale
+        self.text = text
+    }
+
+    /// An axis of times, in seconds. One that ends at 0 shows the time until now: its times are negative.
     package init(from begin: Double = 0, to end: Double, bands: [Band] = []) {
-        let last = end.isFinite && end > begin ? end : begin + 1
-        self.begin = begin
-        self.end = last
+        let endsNow = end == 0 && begin < 0
+        let unit = endsNow && begin < -120 ? 60.0 : 1
+        self.init(.linear(from: begin / unit, to: end / unit, parts: 10)) { tick in
+            if endsNow, tick == 0 { return "now" }
+            return unit == 1 ? Readable.seconds(tick) : "\(tick.rounded(places: 1).plain) min"
+        }
+        self.unit = unit
         self.bands = bands
-        unit = last == 0 && begin < -120 ? 60 : 1
-        scale = .linear(from: begin / unit, to: last / unit, parts: 10)
     }
 
-    var endsNow: Bool { end == 0 }
+    /// Where a value stands: 0 is the beginning of the axis, and 1 its end.
+    func place(_ value: Double) -> Double { scale.place(value / unit) }
 
-    /// Where a time stands: 0 is the beginning of the axis, and 1 its end.
-    func place(_ time: Double) -> Double { scale.place(time / unit) }
-
-    private func label(_ tick: Double) -> String {
-        if endsNow, tick == 0 { return "now" }
-        return unit == 1 ? Readable.seconds(tick) : "\(tick.rounded(places: 1).plain) min"
-    }
-
-    /// Stands above or below the charts.
-    package var times: Markup {
-        var canvas = Canvas("Times", height: 20)
+    /// They stand above or below the charts.
+    package var labels: Markup {
+        var canvas = Canvas("Axis", height: 20)
         for tick in scale.ticks {
-            let x = Canvas.across(scale.place(tick))
+            // In the middle of the axis' end, a label would not fit on the page.
+            let side = scale.place(tick) > 0.97 ? "side" : "middle"
             // Lower than the 0 of a chart above it.
-            canvas.draw("<text class='middle' x='\(x)' y='16'>\(label(tick))</text>")
+            canvas.draw("<text class='\(side)' x='\(Canvas.across(scale.place(tick)))' y='16'>\(text(tick))</text>")
         }
         return canvas.markup
     }

@@ -31,24 +31,17 @@ struct Canvas {
 
     /// Draws a path with coordinates from `column` and `row`.
     mutating func draw(path: String, look: String) {
-        draw(path: path, look: look, columns: Self.columns, rows: height * Self.rowsInPixel)
-    }
-
-    /// Draws a path that has a grid of its own.
-    mutating func draw(path: String, look: String, columns: Int, rows: Int) {
         guard !path.isEmpty else { return }
-        draw(
-            """
-            <svg viewBox='0 0 \(columns) \(rows)' preserveAspectRatio='none'><path class='\(look)' d='\(path)'/></svg>
-            """)
+        let grid = "0 0 \(Self.columns) \(height * Self.rowsInPixel)"
+        draw("<svg viewBox='\(grid)' preserveAspectRatio='none'><path class='\(look)' d='\(path)'/></svg>")
     }
 
     /// A text at the left side of the drawing.
     mutating func draw(beside text: String, y: Double) { draw("<text class='side' x='-8' y='\(y)'>\(text)</text>") }
 
-    /// The title of a chart, with a sample of each look.
-    static func title(_ title: String, _ looks: [(look: String, name: String)]) -> Markup {
-        let samples: [Markup] = looks.map { "<span class='key \($0.look)'>\($0.name)</span>" }
-        return "<h3>\(title) \(samples)</h3>\n"
+    /// The drawing below its name, with a sample of each look.
+    func titled(legend: [(look: String, name: String)] = []) -> Markup {
+        let samples: [Markup] = legend.map { "<span class='key \($0.look)'>\($0.name)</span>" }
+        return "<h3>\(name) \(samples)</h3>\n\(markup)"
     }
 }

@@ -1,10 +1,10 @@
-/// One row for each category. Every value is a dot, and a line marks the median.
+/// Times in milliseconds, with one row for each category. Every value is a dot, and a line marks the median.
 package struct DotChart {
     package struct Row: Sendable {
-        package var name: String
+        fileprivate let name: String
         /// Infinite values stand at the right end.
-        package var values: [Double]
-        package var median: Double
+        fileprivate let values: [Double]
+        fileprivate let median: Double
         /// Where the true median is, with 95% confidence. `nil` = unknown.
         package var interval: ClosedRange<Double>?
         /// The highest value that is allowed.
@@ -24,59 +24,42 @@ package struct DotChart {
 
     private let title: String
     private let rows: [Row]
-    private let scale: Scale
-    private let text: (Double) -> String
+    private let axis: Axis
 
-    /// - Parameter text: writes a value for people.
-    package init(_ title: String, _ rows: [Row], text: @escaping (Double) -> String) {
+    package init(_ title: String, _ rows: [Row]) {
         self.title = title
         self.rows = rows
-        self.text = text
-        scale = .logarithmic(for: rows.flatMap(\.values) + rows.compactMap(\.limit))
+        axis = Axis(.logarithmic(for: rows.flatMap(\.values) + rows.compactMap(\.limit)), text: Readable.milliseconds)
     }
 
     package var markup: Markup {
-        var canvas = Canvas(title, height: rows.count * Self.pitch + 16)
-        for tick in scale.ticks {
-            let x = Canvas.across(scale.place(tick))
-            canvas.draw("<line class='grid' x1='\(x)' x2='\(x)' y2='\(rows.count * Self.pitch)'/>")
-            canvas.draw("<text class='middle' x='\(x)' y='\(rows.count * Self.pitch + 14)'>\(text(tick))</text>")
-        }
+        var canvas = Canvas(title, height: rows.count * Self.pitch)
+        canvas.draw(axis.background)
         for (number, row) in rows.enumerated() { draw(row, top: Double(number * Self.pitch), canvas: &canvas) }
-        return "\(Canvas.title(title, []))\(canvas.markup)"
+        return "\(canvas.titled())\(axis.labels)"
     }
 
     private func draw(_ row: Row, top: Double, canvas: inout Canvas) {
-        let middle = top + Double(Self.pitch) / 2
+        let (middle, bottom) = (top + Double(Self.pitch) / 2, top + Double(Self.pitch))
         canvas.draw("<text class='side strong' x='-8' y='\(middle - 2)'>\(row.name)</text>")
-        canvas.draw(beside: "median \(text(row.median))", y: middle + 12)
+        canvas.draw(beside: "median \(Readable.milliseconds(row.median))", y: middle + 12)
         if let range = row.interval {
-            let (first, last) = (scale.place(range.lowerBound), scale.place(range.upperBound))
+            let (first, last) = (axis.place(range.lowerBound), axis.place(range.upperBound))
             let (x, width) = (Canvas.across(first), Canvas.across(last - first))
-            canvas.draw(
-                """
-                <rect class='band' x='\(x)' width='\(width)' y='\(top + 3)' height='\(Self.pitch - 6)'>\
-                <title>95% certain: the median is \(text(range.lowerBound)) to \(text(range.upperBound))</title></rect>
-                """)
+            canvas.draw("<rect class='band' x='\(x)' width='\(width)' y='\(top + 3)' height='\(Self.pitch - 6)'/>")
         }
         canvas.draw(path: dots(row.values, middle: middle), look: "dot")
-        canvas.draw(line("median", at: row.median, top: top))
-        if let limit = row.limit { canvas.draw(line("limit", at: limit, top: top)) }
-    }
-
-    private func line(_ look: String, at value: Double, top: Double) -> Markup {
-        let x = Canvas.across(scale.place(value))
-        return """
-            <line class='\(look)' x1='\(x)' x2='\(x)' y1='\(top + 3)' y2='\(top + Double(Self.pitch) - 3)'>\
-            <title>\(look): \(text(value))</title></line>
-            """
+        for case (let look, let value?) in [("median", row.median), ("limit", row.limit)] {
+            let x = Canvas.across(axis.place(value))
+            canvas.draw("<line class='\(look)' x1='\(x)' x2='\(x)' y1='\(top + 3)' y2='\(bottom - 3)'/>")
+        }
     }
 
     private func dots(_ values: [Double], middle: Double) -> String {
         // The position where each line becomes free again.
         var free = [Double](repeating: 0, count: Self.lines.count)
         return values.sorted().map { value -> String in
-            let place = scale.place(value)
+            let place = axis.place(value)
             let first = free.firstIndex { $0 <= place }
             let line = first ?? free.indices.min { free[$0] < free[$1] } ?? 0
             free[line] = place + 0.011

@@ -57,8 +57,6 @@ extension Page {
         .band { fill: var(--wash) }
         .name { fill: var(--mark) }
         a:hover .name { fill: var(--soft) }
-        .reading { fill: transparent }
-        .reading:hover { fill: var(--wash) }
         .limit { stroke: var(--soft); stroke-dasharray: 5 4 }
         .median { stroke: var(--ink); stroke-width: 2 }
         .chart.bars { width: 160px; margin: 2px 0 }
@@ -74,8 +72,7 @@ extension Page {
         .c6 { --colour: var(--c6) } .c7 { --colour: var(--c7) } .c8 { --colour: var(--c8) }
         path { fill: none; stroke: var(--colour); stroke-width: 1.6; stroke-linecap: round; stroke-linejoin: round;
           vector-effect: non-scaling-stroke }
-        path.area, path.flow { fill: var(--colour); stroke: none }
-        path.area { fill-opacity: .3 }
+        path.area { fill: var(--colour); fill-opacity: .3; stroke: none }
         path.thin { stroke-width: 1 }
         path.spikes { stroke-width: 3 }
         path.dot { stroke-width: 7; stroke-opacity: .6 }
@@ -94,7 +91,7 @@ extension Page {
         .key.still::before { background: repeating-linear-gradient(90deg, var(--colour) 0 3px, transparent 3px 5px) }
 
         .row { display: grid; gap: 0 .9em; padding: 7px 0; border-top: 1px solid var(--grid); font-size: 13px;
-          grid-template-columns: 12px 1.6em minmax(0, 1fr) 3.8em 3.4em 4.8em 4.8em 4.8em 4.8em 5.2em }
+          grid-template-columns: 12px 1.6em minmax(0, 1fr) repeat(5, 5.6em) }
         .row > :nth-child(n + 3) { text-align: right }
         .row::before { content: '' }
         .head { border: 0; align-items: end; color: var(--soft); line-height: 1.25 }

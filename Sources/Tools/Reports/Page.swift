@@ -17,6 +17,18 @@ package struct Page {
         return "<h2>\(heading)</h2>\n<p class='soft'>\(note)</p>\n<div class='plot'>\n\(lines)</div>\n"
     }
 
+    /// A paragraph for each text.
+    package static func paragraphs(_ texts: some Sequence<String>, look: String = "") -> [Markup] {
+        texts.map { "<p class='\(look)'>\($0)</p>\n" }
+    }
+
+    /// - Parameter header: the names of the columns; empty = none.
+    package static func table(_ header: [String], _ rows: [[Markup]]) -> Markup {
+        func line(_ cells: [Markup]) -> Markup { cells.isEmpty ? "" : "<tr>\(cells)</tr>\n" }
+        let lines = rows.map { row in line(row.map { "<td>\($0)</td>" }) }
+        return "<table>\n\(line(header.map { "<th>\($0)</th>" }))\(lines)</table>\n"
+    }
+
     package var html: String {
         let page: Markup = """
             <!doctype html>

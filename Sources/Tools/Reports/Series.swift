@@ -12,7 +12,7 @@ package struct Series: Sendable {
     }
 
     package enum Look: String, Sendable {
-        /// Over time, it is filled down to the axis. Otherwise it is the field inside a closed line.
+        /// It is filled down to the axis. If the line comes back to where it began, the field inside it is filled.
         case area
         case thin
         case blue
@@ -24,6 +24,9 @@ package struct Series: Sendable {
         case blackDots = "dot thin"
     }
 
+    /// More points than this are narrower than a screen.
+    private static let mostPoints = 1_000
+
     package var name: String
     package var look: Look
     package var points: [Point]
@@ -32,5 +35,18 @@ package struct Series: Sendable {
         self.name = name
         self.look = look
         self.points = points
+    }
+
+    /// The points that are drawn. Of points that would stand in the same position, the lowest and the highest remain.
+    var thinnedPoints: [Point] {
+        guard points.count > Self.mostPoints else { return points }
+        let size = (2 * points.count + Self.mostPoints - 1) / Self.mostPoints
+        return stride(from: 0, to: points.count, by: size).flatMap { first -> [Point] in
+            let group = points[first..<min(first + size, points.count)]
+            let values = group.filter { $0.y != nil }.sorted { ($0.y ?? 0) < ($1.y ?? 0) }
+            guard let low = values.first, let high = values.last else { return [points[first]] }
+            if low.y == high.y { return [low] }
+            return low.x < high.x ? [low, high] : [high, low]
+        }
     }
 }

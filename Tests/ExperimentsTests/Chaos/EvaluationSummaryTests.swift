@@ -30,11 +30,11 @@ struct EvaluationSummaryTests {
                 EvaluationSample.fault(outages: [Double?](repeating: Double(number * 10), count: shards))
             }
         }
-        #expect(line("kill", of: summary(faults(5, shards: 1))) == "kill 5 0 5 30 ms - 50 ms")
-        #expect(line("kill", of: summary(faults(6, shards: 1))) == "kill 6 0 6 35 ms 10–60 ms 60 ms")
-        #expect(line("kill", of: summary(faults(6, shards: 4))) == "kill 6 0 24 35 ms 10–60 ms 60 ms")
+        #expect(line("kill", of: summary(faults(5, shards: 1))) == "kill 5 0 5 30 ms - - 50 ms")
+        #expect(line("kill", of: summary(faults(6, shards: 1))) == "kill 6 0 6 35 ms 10 ms 60 ms 60 ms")
+        #expect(line("kill", of: summary(faults(6, shards: 4))) == "kill 6 0 24 35 ms 10 ms 60 ms 60 ms")
         // The 10th value from below, and the 10th from above.
-        #expect(line("kill", of: summary(faults(30, shards: 1))) == "kill 30 0 30 155 ms 100–210 ms 300 ms")
+        #expect(line("kill", of: summary(faults(30, shards: 1))) == "kill 30 0 30 155 ms 100 ms 210 ms 300 ms")
     }
 
     @Test("a p99 needs 300 faults")
@@ -83,7 +83,7 @@ struct EvaluationSummaryTests {
         var ineffective = EvaluationSample.fault(3, .clock)
         ineffective.shards = []
         let drawn = summary([ineffective]) { $0.seed = 9 }
-        #expect(drawn.verdict == .valid && line("clock", of: drawn) == "clock 0 1 0 - - -")
+        #expect(drawn.verdict == .valid && line("clock", of: drawn) == "clock 0 1 0 - - - -")
         #expect(drawn.text.contains("  seed 9, fault 3: clock of node 3\n"))
         #expect(summary([ineffective]).verdict == .unknown)
     }

@@ -65,7 +65,7 @@ struct EvaluationTextTests {
         #expect(!text { EvaluationSample.disturb(&$0, 70..<80) }.contains("after healing"))
         #expect(text { EvaluationSample.disturb(&$0, 70..<150) }.contains("no recovery after healing"))
         let silent = text { $0.faults = [EvaluationSample.fault(outages: [nil, 40, nil])] }
-        #expect(silent.contains("shards 1, 3") && silent.contains("never"))
+        #expect(silent.contains("shards 1 3") && silent.contains("never"))
     }
 
     @Test("no line needs 80 columns", arguments: [1, 24], [0, 1, 40])

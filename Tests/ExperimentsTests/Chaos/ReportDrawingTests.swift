@@ -46,8 +46,8 @@ struct ReportChartTests {
     @Test func aLongSeriesKeepsItsPeaks() throws {
         var points = (0..<100_000).map { Series.Point(Double($0), 50) }
         points[77_777].y = 100
-        let chart = TimeChart(
-            "Load", [.init("accepted", .blue, points)], on: TimeAxis(to: 100_000), scale: .linear(to: 100),
+        let chart = Chart(
+            "Load", [.init("accepted", .blue, points)], on: Axis(to: 100_000), scale: .linear(to: 100),
             text: Readable.whole)
         let line = try #require(PageTags(chart.markup.html).all.first { $0.name == "path" }?.attributes["d"])
         #expect(line.utf8.count < 20_000)
@@ -57,36 +57,36 @@ struct ReportChartTests {
 
     @Test func aGapInALineStaysOpen() throws {
         let points = [Series.Point(0, 1), Series.Point(1, nil), Series.Point(2, 1)]
-        let chart = TimeChart(
-            "Latency", [.init("p99", .blue, points)], on: TimeAxis(to: 2), scale: .linear(to: 1), text: Readable.whole)
+        let chart = Chart(
+            "Latency", [.init("p99", .blue, points)], on: Axis(to: 2), scale: .linear(to: 1), text: Readable.whole)
         #expect(chart.markup.html.contains("d='M0 0h0L0 0M4000 0h0L4000 0'"))
     }
 
     @Test func dotsThatWouldHideEachOtherStandApart() throws {
-        let chart = DotChart("Outages", [.init("kill", [10, 10, .infinity], median: 10)], text: Readable.milliseconds)
+        let chart = DotChart("Outages", [.init("kill", [10, 10, .infinity], median: 10)])
         let dots = try #require(PageTags(chart.markup.html).all.first { $0.name == "path" }?.attributes["d"])
         #expect(dots == "M0 200h0M0 140h0M4000 200h0")
     }
 
     @Test func bandsAtTheSameTimeStandInDifferentRows() {
         let bands = [(0.0, 5.0), (1.0, 2.0), (6.0, 7.0)].map { begin, end in
-            TimeAxis.Band(begin: begin, end: end, name: "1", text: "kill", id: "fault-1")
+            Axis.Band(begin: begin, end: end, name: "1", text: "kill", id: "fault-1")
         }
-        let names = PageTags(TimeAxis(to: 10, bands: bands).names.html).all.filter { $0.name == "rect" }
+        let names = PageTags(Axis(to: 10, bands: bands).names.html).all.filter { $0.name == "rect" }
         #expect(names.map { $0.attributes["y"] } == ["0", "16", "0"])
     }
 
     @Test func anAxisUntilNowCountsBackwards() {
-        let long = TimeAxis(from: -600, to: 0).times.html
+        let long = Axis(from: -600, to: 0).labels.html
         #expect(long.contains(">-10 min<") && long.contains(">-1 min<") && long.contains(">now<"))
-        let short = TimeAxis(from: -60, to: 0).times.html
+        let short = Axis(from: -60, to: 0).labels.html
         #expect(short.contains(">-60 s<") && short.contains(">now<"))
     }
 
     @Test func ofCloseSpikesOnlyTheHighestHasItsValue() throws {
         let points = [Series.Point(-30, 40), Series.Point(-29, 74), Series.Point(-5, 23)]
-        let chart = TimeChart(
-            "Pauses", [.init("pauses", .spikes, points)], on: TimeAxis(from: -60, to: 0),
+        let chart = Chart(
+            "Pauses", [.init("pauses", .spikes, points)], on: Axis(from: -60, to: 0),
             scale: .logarithmic(for: [1, 1_000]), text: Readable.milliseconds)
         let html = chart.markup.html
         #expect(html.contains(">74 ms<") && html.contains(">23 ms<") && !html.contains(">40 ms<"))

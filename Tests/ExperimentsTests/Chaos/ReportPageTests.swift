@@ -23,7 +23,15 @@ struct ReportPageTests {
         #expect(PageTags.problems(ofReport: html) == [])
         // All faults have their row, and details in it.
         #expect(html.components(separatedBy: "<details").count == 61)
-        #expect(html.components(separatedBy: "<path class='flow'").count == 61)
+        #expect(html.components(separatedBy: "<path class='lane flow'").count == 61)
+    }
+
+    @Test func anOutageIsAGapInTheLaneOfItsShard() {
+        let lanes = PageTags(page(ReportSample(shards: 6, faults: 1))).all.filter {
+            $0.attributes["class"] == "lane flow"
+        }
+        // The axis has 4,000 columns for five seconds. The outage begins after one second, and takes 40 ms.
+        #expect(lanes.map { $0.attributes["d"] } == ["M0 80H800M832 80H4000"])
     }
 
     @Test func textsFromOutsideStayTexts() {

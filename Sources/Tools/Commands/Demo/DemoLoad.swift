@@ -73,7 +73,8 @@ private actor DemoNarrator {
 
     private func tellFailover() async throws {
         guard let victim, let payment else { return }
-        Terminal.out("    kill -9 of node \(victim.id) (\(victim.dataCentre)), leader of \(Self.names(led.map(\.id)))")
+        let shards = led.map { ShardID($0.id) }
+        Terminal.out("    kill -9 of node \(victim.id) (\(victim.dataCentre)), leader of \(shards.named)")
         Terminal.out(
             "    just before, it accepted a payment of bank \(payment.id.debtor) to institution \(payment.creditor)")
         try await waitUntil(every: .milliseconds(5), for: .seconds(5)) {
@@ -81,7 +82,7 @@ private actor DemoNarrator {
                 guard let leader = group.leader, led.contains(where: { $0.id == group.id && $0.term < group.term })
                 else { continue }
                 led.removeAll { $0.id == group.id }
-                Terminal.out("    \(Self.names([group.id])): new leader node \(leader) after \(elapsed) ms")
+                Terminal.out("    \([ShardID(group.id)].named): new leader node \(leader) after \(elapsed) ms")
             }
             return led.isEmpty
         }
@@ -91,16 +92,10 @@ private actor DemoNarrator {
     /// Waits until the restarted node leads its preferred shards again.
     func awaitReturn() async throws {
         guard let node = victim?.id else { return }
-        let own = demo.testbed.topology.placements.filter { $0.preferredLeader.rawValue == node }.map(\.shard.rawValue)
+        let own = demo.testbed.topology.placements.filter { $0.preferredLeader.rawValue == node }.map(\.shard)
         let isBack = try await waitUntil(every: .milliseconds(100), for: .seconds(12)) {
-            try await demo.workspace.survey().groups.allSatisfy { $0.leader == node || !own.contains($0.id) }
+            try await demo.workspace.survey().groups.allSatisfy { $0.leader == node || !own.contains(ShardID($0.id)) }
         }
-        Terminal.out("    node \(node) \(isBack ? "leads" : "does not yet lead") \(Self.names(own)) again")
-    }
-
-    private static func names(_ shards: [UInt16]) -> String {
-        let numbered = shards.filter { $0 != 0 }.map { ShardID($0) }
-        let parts = (shards.contains(0) ? ["the directory"] : []) + (numbered.isEmpty ? [] : [numbered.named])
-        return parts.isEmpty ? "nothing" : parts.joined(separator: " and ")
+        Terminal.out("    node \(node) \(isBack ? "leads" : "does not yet lead") its preferred shards again")
     }
 }

@@ -105,29 +105,15 @@ extension Demo {
     /// Finds the payment's 128 bytes in a replica's log. A follower may write them a moment later than the leader.
     private func locate(_ payment: Instruction, _ node: NodeID) async throws -> String {
         let data = workspace.dataDirectory(node)
-        let wanted = payment.withBytes { Array($0) }
+        let wanted = payment.withBytes { Data($0) }
         let found = try await poll(for: .seconds(3)) { () -> String? in
             for name in FileStore.names(data) ?? [] where name.hasPrefix("segment-") {
-                if let offset = Self.find(wanted, "\(data)/\(name)") { return "\(name), byte \(offset)" }
+                let file = try? Data(contentsOf: URL(fileURLWithPath: "\(data)/\(name)"), options: .alwaysMapped)
+                if let bytes = file?.range(of: wanted) { return "\(name), byte \(bytes.lowerBound)" }
             }
             return nil
         }
         guard let found else { throw LaunchError.failed("node \(node) has no copy of the payment in its log") }
         return found
-    }
-
-    /// The offset of `wanted` in the first 64 MiB of a file. This is enough, because the log of a new cluster is short.
-    private static func find(_ wanted: [UInt8], _ path: String) -> Int? {
-        let file = try? Data(contentsOf: URL(fileURLWithPath: path), options: .alwaysMapped)
-        return file?.withUnsafeBytes { bytes -> Int? in
-            let last = min(bytes.count, 64 << 20) - wanted.count
-            var start = 0
-            while start <= last, let hit = memchr(bytes.baseAddress! + start, Int32(wanted[0]), last + 1 - start) {
-                let offset = UnsafeRawPointer(hit) - bytes.baseAddress!
-                if memcmp(hit, wanted, wanted.count) == 0 { return offset }
-                start = offset + 1
-            }
-            return nil
-        }
     }
 }

@@ -16,21 +16,14 @@ package enum BenchPage {
 
     private static func table(_ runs: [RunRecord]) -> Markup {
         let highest = runs.map(\.load.acceptedPerSecond).max() ?? 0
-        let rows = runs.map { run -> Markup in
+        let rows = runs.map { run -> [Markup] in
             let rate = run.load.acceptedPerSecond
-            return """
-                <tr><td>\(run.name)</td><td>\(Mark.verdict(Evaluation(run).verdict.rawValue))</td>\
-                <td>\(Readable.whole(rate))</td><td>\(Bars([(value: rate, look: .blue)], to: highest).markup)</td>\
-                <td>\(run.load.cpuMicrosPerTransaction.short) µs</td></tr>
-
-                """
+            return [
+                "\(run.name)", Mark.verdict(Evaluation(run).verdict.rawValue), "\(Readable.whole(rate))",
+                Bars([(rate, .blue)], to: highest).markup, "\(run.load.cpuMicrosPerTransaction.short) µs",
+            ]
         }
-        return """
-            <table>
-            <tr><th>case</th><th>verdict</th><th>throughput, TPS</th><th></th><th>CPU time per payment</th></tr>
-            \(rows)</table>
-
-            """
+        return Page.table(["case", "verdict", "throughput, TPS", "", "CPU time per payment"], rows)
     }
 
     private static func chart(_ runs: [RunRecord]) -> Markup {
@@ -40,6 +33,6 @@ package enum BenchPage {
         guard !rows.isEmpty else { return "" }
         return Page.plot(
             "Latency", note: "The dots of a case are p50, p90, p99, p99.9, p99.99, and the slowest payment.",
-            [DotChart("From p50 to the slowest payment", rows, text: Readable.milliseconds).markup])
+            [DotChart("From p50 to the slowest payment", rows).markup])
     }
 }

@@ -7,38 +7,37 @@ package enum Host {
         "\(processors) cores, \(memoryBytes >> 30) GiB of memory, Linux \(kernel)"
     }
 
-    /// With the name of the CPU.
-    package static var machine: String { "\(processorName), \(description)" }
+    /// With the name of the CPU, if the kernel knows it.
+    package static var machine: String {
+        let cpus = FileStore.read("/proc/cpuinfo") ?? ""
+        let name = ["model name", "Hardware", "CPU part"].compactMap { cpus.value(after: $0) }.first
+        return "\(name ?? ""), \(description)"
+    }
 
     package static var processors: Int { sysconf(Int32(_SC_NPROCESSORS_ONLN)) }
     package static var memoryBytes: Int { sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)) }
+    package static var kernel: String { FileStore.read("/proc/sys/kernel/osrelease")?.filter { !$0.isNewline } ?? "" }
 
     /// Memory that programs could take now without swapping.
     package static var freeMemoryBytes: Int {
-        let lines = (FileStore.read("/proc/meminfo") ?? "").split(separator: "\n")
-        let words = lines.first { $0.hasPrefix("MemAvailable:") }?.split(separator: " ") ?? []
-        return words.dropFirst().first.flatMap { Int($0) }.map { $0 << 10 } ?? memoryBytes
-    }
-
-    package static var kernel: String {
-        var name = utsname()
-        uname(&name)
-        return withUnsafeBytes(of: &name.release) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
-    }
-
-    /// The name of the CPU; empty if the kernel does not know it.
-    package static var processorName: String {
-        let names = ["model name", "Hardware", "CPU part"]
-        for line in (FileStore.read("/proc/cpuinfo") ?? "").split(separator: "\n") {
-            guard let colon = line.firstIndex(of: ":") else { continue }
-            let key = line[..<colon].filter { $0 != "\t" }
-            if names.contains(String(key)) { return String(line[line.index(after: colon)...].drop { $0 == " " }) }
-        }
-        return ""
+        FileStore.read("/proc/meminfo")?.number(after: "MemAvailable:").map { Int($0) << 10 } ?? memoryBytes
     }
 
     /// What all cores have done since the machine started (`/proc/stat`).
     package static var time: HostTime { FileStore.read("/proc/stat").flatMap { HostTime(stat: $0) } ?? HostTime() }
+}
+
+/// Reads the files of /proc, and metrics without labels in Prometheus' text format.
+extension String {
+    /// The rest of the first line that begins with `label`.
+    fileprivate func value(after label: String) -> Substring? {
+        let line = split(separator: "\n").first { $0.hasPrefix(label) }
+        return line?.dropFirst(label.count).drop { $0.isWhitespace || $0 == ":" }
+    }
+
+    func number(after label: String) -> UInt64? {
+        value(after: label).flatMap { Double($0.prefix { !$0.isWhitespace }) }.map { UInt64($0) }
+    }
 }
 
 /// The time of all cores in nanoseconds, by what they did.

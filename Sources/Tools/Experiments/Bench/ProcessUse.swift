@@ -22,7 +22,7 @@ package struct ProcessUse: Codable, Hashable, Sendable {
     mutating func readMetrics(admin: UInt16) async {
         guard let reply = try? await HTTPClient.get("/metrics", port: admin, timeout: .seconds(2)), reply.status == .ok
         else { return }
-        syncs = Self.number(after: "suanpan_log_syncs_total ", in: reply.text)
+        syncs = reply.text.number(after: "suanpan_log_syncs_total ") ?? 0
     }
 
     /// What a process has used. `nil` if the process has ended.
@@ -30,17 +30,9 @@ package struct ProcessUse: Codable, Hashable, Sendable {
         guard let cpu = ProcessCPU.of(process) else { return nil }
         var use = ProcessUse()
         use.cpu = cpu
-        use.writtenBytes = number(after: "write_bytes:", in: FileStore.read("/proc/\(process)/io") ?? "")
-        use.residentBytes = number(after: "VmRSS:", in: FileStore.read("/proc/\(process)/status") ?? "") << 10
+        use.writtenBytes = FileStore.read("/proc/\(process)/io")?.number(after: "write_bytes:") ?? 0
+        use.residentBytes = (FileStore.read("/proc/\(process)/status")?.number(after: "VmRSS:") ?? 0) << 10
         return use
-    }
-
-    /// The number in the line that begins with `label`; 0 if there is none. Reads the files of /proc, and metrics
-    /// without labels in Prometheus' text format.
-    private static func number(after label: String, in text: String) -> UInt64 {
-        let line = text.split(separator: "\n").first { $0.hasPrefix(label) }
-        let word = line?.dropFirst(label.count).split { $0 == " " || $0 == "\t" }.first
-        return word.flatMap { Double($0) }.map { UInt64($0) } ?? 0
     }
 
     /// What adds up while a process runs.

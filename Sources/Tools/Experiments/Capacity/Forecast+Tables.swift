@@ -1,4 +1,5 @@
 import ClearingModel
+import Reports
 import Text
 
 extension Forecast {

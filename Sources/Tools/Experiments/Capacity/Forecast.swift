@@ -39,17 +39,12 @@ package struct Forecast: Sendable {
     /// The conclusion in sentences, the verdict first.
     var conclusion: [String] {
         if let obstacle { return [obstacle.text] }
-        let caveat = "The capacity may be higher: no trial has saturated the cluster."
-        return sentences + (isLowerBound ? [caveat] : [])
-    }
-
-    private var sentences: [String] {
+        let caveat = isLowerBound ? ["The capacity may be higher: no trial has saturated the cluster."] : []
         guard let fleet else {
-            let rate = (record.safeRate ?? 0).rate
-            return ["The capacity is \(rate) TPS within \(record.slo.name)."]
+            return ["The capacity is \((record.safeRate ?? 0).rate) TPS within \(record.slo.name)."] + caveat
         }
         let (planned, measured) = (fleet.planned, record.cluster.nodes)
-        return (planned == measured ? [planned] : [planned, measured]).map { fate(of: $0, fleet) }
+        return (planned == measured ? [planned] : [planned, measured]).map { fate(of: $0, fleet) } + caveat
     }
 
     /// How long so many machines are enough.
@@ -79,13 +74,11 @@ package struct Forecast: Sendable {
 
 extension Forecast {
     /// The searches on which the conclusion rests.
-    private var searches: [PlanRecord.Search] { Self.searches(record, survival) }
-
     private static func searches(_ record: PlanRecord, _ survival: PlanRequirements.Survival) -> [PlanRecord.Search] {
         record.searches.filter { $0.loss == .nothing || $0.loss == survival.measured }
     }
 
-    private var isLowerBound: Bool { searches.contains { $0.found.verdict == .atLeast } }
+    private var isLowerBound: Bool { Self.searches(record, survival).contains { $0.found.verdict == .atLeast } }
 
     private static func obstacle(
         _ record: PlanRecord, _ requirements: PlanRequirements, _ survival: PlanRequirements.Survival
@@ -138,7 +131,5 @@ extension Forecast {
 
 extension PlanRecord.Cluster {
     /// `3 replicas in 3 cities`
-    var text: String {
-        "\(replicas) \(replicas == 1 ? "replica" : "replicas") in \(cities) \(cities == 1 ? "city" : "cities")"
-    }
+    var text: String { "\(replicas.counted("replica")) in \(cities) \(cities == 1 ? "city" : "cities")" }
 }

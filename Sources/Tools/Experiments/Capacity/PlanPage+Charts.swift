@@ -6,18 +6,17 @@ extension PlanPage {
     static func latencies(_ record: PlanRecord) -> Markup {
         guard !record.trials.isEmpty else { return "" }
         let slo = record.slo
-        let rates = Scale.linear(to: 1.05 * (record.trials.map(\.rate).max() ?? 1))
+        let rates = Axis(.linear(to: 1.05 * (record.trials.map(\.rate).max() ?? 1)), text: Readable.whole)
         let latencies = Scale.logarithmic(for: record.trials.map(\.latencyMs) + [slo.milliseconds])
         let charts = Trial.Loss.allCases.compactMap { loss -> Markup? in
             let trials = record.trials.filter { $0.loss == loss }
             guard !trials.isEmpty else { return nil }
-            var chart = CurveChart(
-                loss.name.sentence, dots(trials, slo),
-                x: .init(rates, text: Readable.whole), y: .init(latencies, text: Readable.milliseconds)
-            )
+            var chart = Chart(
+                loss.name.sentence, dots(trials, slo), on: rates, scale: latencies, text: Readable.milliseconds)
+            chart.height = 180
             chart.limit = (slo.milliseconds, "SLO: \(slo.name)")
             if let rate = record.search(loss)?.found.rate, rate > 0 { chart.marks = [(rate, "\(rate.rate) TPS")] }
-            return chart.markup
+            return "\(chart.markup)\(rates.labels)"
         }
         return Page.plot(
             "Latency", note: "Measured. Each dot is a trial at a fixed rate: TPS from left to right.", charts)
@@ -53,15 +52,14 @@ extension PlanPage {
         }
         let capacity = first.growth * fleet.peak
         let highest = fleet.peak(after: end, rate: growth.high)
-        var chart = CurveChart(
-            "Peak load, TPS",
-            [
-                .init("between low and high growth", .area, curve(growth.low) + curve(growth.high).reversed()),
-                .init("middle growth", .blue, curve(growth.middle)),
-            ],
-            x: .init(.linear(to: end), text: { forecast.time(after: $0).month }),
-            y: .init(.linear(to: max(highest, min(capacity, 2 * highest)) * 1.05), text: Readable.whole)
-        )
+        let months = Axis(.linear(to: end)) { forecast.time(after: $0).month }
+        let series = [
+            Series("between low and high growth", .area, curve(growth.low) + curve(growth.high).reversed()),
+            Series("middle growth", .blue, curve(growth.middle)),
+        ]
+        let scale = Scale.linear(to: max(highest, min(capacity, 2 * highest)) * 1.05)
+        var chart = Chart("Peak load, TPS", series, on: months, scale: scale, text: Readable.whole)
+        chart.height = 180
         chart.limit = (capacity, "\(fleet.planned.counted("machine")): \(capacity.rate) TPS")
         for (name, rate) in [("high growth", growth.high), ("middle", growth.middle), ("low", growth.low)] {
             let years = Fleet.years(until: first.growth, rate: rate)
@@ -69,6 +67,6 @@ extension PlanPage {
         }
         return Page.plot(
             "How long \(fleet.planned.counted("machine")) \(fleet.planned == 1 ? "is" : "are") enough",
-            note: "Derived from the measured rates and the assumed growth.", [chart.markup])
+            note: "Derived from the measured rates and the assumed growth.", [chart.markup, months.labels])
     }
 }

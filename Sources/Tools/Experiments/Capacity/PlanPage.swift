@@ -6,7 +6,7 @@ import Text
 package enum PlanPage {
     package static func html(_ record: PlanRecord, _ requirements: PlanRequirements) -> String {
         let forecast = Forecast(record, requirements)
-        let leads: [Markup] = forecast.conclusion.dropFirst().map { "<p class='lead'>\($0)</p>\n" }
+        let leads = Page.paragraphs(forecast.conclusion.dropFirst(), look: "lead")
         let warnings: [Markup] = forecast.warnings.map { "<p>\(Mark.doubt.around($0))</p>\n" }
         let tables: [Markup] = forecast.sections.map { "<h2>\($0.title)</h2>\n\(table($0.header, $0.rows))" }
         let body: Markup = """
@@ -27,10 +27,7 @@ package enum PlanPage {
             ]
         }
         guard !rows.isEmpty else { return "" }
-        let header = [
-            "cluster", "TPS", "measured for", "latency", "p50", "p99", "CPU time", "throttled",
-            "result",
-        ]
+        let header = ["cluster", "TPS", "measured for", "latency", "p50", "p99", "CPU time", "throttled", "result"]
         return "<h2>All trials</h2>\n\(table(header, rows))"
     }
 
@@ -44,16 +41,9 @@ package enum PlanPage {
         return "<h2>Conditions</h2>\n\(table(["condition", "value"], rows + more))"
     }
 
-    /// - Parameter header: the names of the columns; empty = none.
-    static func table(_ header: [String], _ rows: [[String]]) -> Markup {
-        /// A figure and its unit stay on one line.
-        func joined(_ text: String) -> String { text.count > 8 ? text : text.replacing(" ", with: "\u{A0}") }
-        let names: [Markup] = header.map { "<th>\($0)</th>" }
-        let lines: [Markup] = rows.map { row -> Markup in
-            let cells: [Markup] = row.map { "<td>\(joined($0))</td>" }
-            return "<tr>\(cells)</tr>\n"
-        }
-        let top: Markup = header.isEmpty ? "" : "<tr>\(names)</tr>\n"
-        return "<table>\n\(top)\(lines)</table>\n"
+    private static func table(_ header: [String], _ rows: [[String]]) -> Markup {
+        // A figure and its unit stay on one line.
+        func cell(_ text: String) -> Markup { "\(text.count > 8 ? text : text.replacing(" ", with: "\u{A0}"))" }
+        return Page.table(header, rows.map { $0.map(cell) })
     }
 }

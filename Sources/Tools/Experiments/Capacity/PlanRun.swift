@@ -51,10 +51,9 @@ package final class PlanRun {
     }
 
     private init(_ record: PlanRecord, _ stage: PlanStage, seconds: Double) {
-        var record = record
-        record.share = stage.cpus
-        record.conditions["machine"] = Host.machine
         self.record = record
+        self.record.share = stage.cpus
+        self.record.conditions["machine"] = Host.machine
         self.stage = stage
         slo = record.slo
         isShort = seconds < Self.shortSeconds

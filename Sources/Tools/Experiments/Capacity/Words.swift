@@ -22,9 +22,6 @@ extension Double {
         let (value, unit) = self < 1e12 ? (self / 1e9, "GB") : (self / 1e12, "TB")
         return "\(value.rounded(places: value < 9.95 ? 1 : 0).plain) \(unit)"
     }
-
-    /// Without `.0`.
-    var plain: String { self == rounded() ? "\(Int(self))" : "\(rounded(places: 6))" }
 }
 
 extension String {

@@ -1,4 +1,5 @@
 import Faults
+import Reports
 import Text
 
 /// What many runs have shown together: the result of `suanpan chaos run --count`.
@@ -63,21 +64,17 @@ package struct ChaosSummary: Sendable {
     private var faultTable: String {
         guard !kinds.isEmpty else { return "" }
         let headings = [
-            ["", "with", "no", "", "median", "95%", "longest"],
-            ["fault", "effect", "effect", "shards", "outage", "interval", "outage"],
+            ["", "with", "no", "", "median", "95%:", "", "longest"],
+            ["fault", "effect", "effect", "shards", "outage", "from", "to", "outage"],
         ]
         let cells = kinds.map { kind, rows -> [String] in
             let outages = Evaluation.Outages(rows.map(\.figures.values))
-            let interval = outages.medianInterval.map {
-                "\(Evaluation.Outages.text($0.lower, unit: ""))–\(Evaluation.Outages.text($0.upper))"
-            }
-            return [
-                kind.rawValue, rows.filter(\.isEffective).count.grouped, rows.filter(\.isIneffective).count.grouped,
-                outages.values.count.grouped, Evaluation.Outages.text(outages.median), interval ?? "-",
-                Evaluation.Outages.text(outages.longest),
-            ]
+            let counts = [rows.count(where: \.isEffective), rows.count(where: \.isIneffective), outages.values.count]
+            let times = [outages.median, outages.medianInterval?.lowerBound, outages.medianInterval?.upperBound]
+            return [kind.rawValue] + counts.map(\.grouped)
+                + (times + [outages.longest]).map { $0.map(Readable.milliseconds) ?? "-" }
         }
-        return Table(rows: headings + cells, right: Array(1...6)).text
+        return Table(rows: headings + cells, right: Array(1...7)).text
     }
 
     /// What so many faults say about the next one.
@@ -85,7 +82,7 @@ package struct ChaosSummary: Sendable {
         kinds.flatMap { kind, rows -> [String] in
             var lines: [String] = []
             if let p99 = Evaluation.Outages(rows.map(\.figures.values)).p99 {
-                lines.append("\(kind.rawValue): 99% of the outages took at most \(Evaluation.Outages.text(p99)).\n")
+                lines.append("\(kind.rawValue): 99% of the outages took at most \(Readable.milliseconds(p99)).\n")
             }
             // The rule of three: after n trials without a failure, the rate is below 3/n at 95%.
             if let count = flawless(kind), count >= 10 {
@@ -99,13 +96,10 @@ package struct ChaosSummary: Sendable {
 
     /// The number of effective faults in valid runs. `nil` if a run with such a fault has failed.
     private func flawless(_ kind: Fault.Kind) -> Int? {
-        var count = 0
-        for run in runs {
-            let affected = run.rows.count { $0.kind == kind && $0.isEffective }
-            if affected > 0, run.verdict == .failed { return nil }
-            if run.verdict == .valid { count += affected }
+        func count(_ verdict: Verdict) -> Int {
+            runs.filter { $0.verdict == verdict }.flatMap(\.rows).count { $0.kind == kind && $0.isEffective }
         }
-        return count
+        return count(.failed) > 0 ? nil : count(.valid)
     }
 
     private var ineffectiveFaults: String {

@@ -19,11 +19,9 @@ extension Evaluation {
             self.isIneffective = isIneffective
         }
 
-        var sentence: String { faults.isEmpty ? text : "\(Self.named(faults)) \(text)" }
-
-        /// For a sentence: `fault 3`, or `faults 3, 5`.
-        static func named(_ faults: [Int]) -> String {
-            "\(faults.count == 1 ? "fault" : "faults") \(faults.map(String.init).joined(separator: ", "))"
+        var sentence: String {
+            let numbers = faults.map(String.init).joined(separator: ", ")
+            return faults.isEmpty ? text : "\(faults.count == 1 ? "fault" : "faults") \(numbers) \(text)"
         }
 
         /// All findings of a run, the worst first. Faults with the same problem share one.

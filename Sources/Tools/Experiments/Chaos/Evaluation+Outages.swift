@@ -1,5 +1,3 @@
-import Text
-
 extension Evaluation {
     /// The outages of many shards, and what may be said about them.
     ///
@@ -25,22 +23,16 @@ extension Evaluation {
         /// The true median lies between these two outages, at 95%. `nil` for fewer than six faults.
         ///
         /// Of n values in order, these are the k-th from below and the k-th from above, with k = n/2 - 0.98 √n.
-        var medianInterval: (lower: Double, upper: Double)? {
+        var medianInterval: ClosedRange<Double>? {
             let count = Double(faults)
             let rank = Int(((count - 1.96 * count.squareRoot()) / 2).rounded())
             guard rank > 0 else { return nil }
             // Every fault has at least one outage, so the rank among the outages is never smaller.
             let position = rank * (values.count + 1) / (faults + 1)
-            return (values[position - 1], values[values.count - position])
+            return values[position - 1]...values[values.count - position]
         }
 
         /// `nil` for fewer than 300 faults, because one or two of them would decide it.
         var p99: Double? { faults < 300 ? nil : values[(values.count * 99 + 99) / 100 - 1] }
-
-        /// For people: `-` if there is no value, `never` if it is infinite.
-        static func text(_ milliseconds: Double?, unit: String = " ms") -> String {
-            guard let milliseconds else { return "-" }
-            return milliseconds < 1e9 ? "\(UInt64(max(0, milliseconds.rounded())).grouped)\(unit)" : "never"
-        }
     }
 }

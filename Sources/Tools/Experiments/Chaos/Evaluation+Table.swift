@@ -1,3 +1,6 @@
+import ClearingModel
+import LocalCluster
+import Reports
 import Text
 
 extension Evaluation {
@@ -31,11 +34,8 @@ extension Evaluation.Row {
         case .notInjected: return ["-", "-", "-", "-", "-"]
         case .ineffective: return ["NONE", "-", "-", "-", "0"]
         case .effective:
-            return [
-                "\(figures.values.count)", Evaluation.Outages.text(figures.median),
-                Evaluation.Outages.text(figures.longest), recoveryTime.map { "\(Fixed($0, 1)) s" } ?? "never",
-                late.grouped,
-            ]
+            let outages = [figures.median, figures.longest].map { Readable.milliseconds($0 ?? 0) }
+            return ["\(figures.values.count)"] + outages + [Readable.seconds(recoveryTime ?? .infinity), late.grouped]
         }
     }
 
@@ -43,12 +43,8 @@ extension Evaluation.Row {
     var notes: [String] {
         if case .notInjected = effect { return [] }
         var notes: [String] = []
-        if silentShards.count > 6 {
-            notes.append("nothing accepted afterwards in \(silentShards.count) shards")
-        } else if !silentShards.isEmpty {
-            let numbers = silentShards.map(String.init).joined(separator: ", ")
-            notes.append("nothing accepted afterwards in \(silentShards.count == 1 ? "shard" : "shards") \(numbers)")
-        }
+        let silent = silentShards.map { ShardID($0) }
+        if !silent.isEmpty { notes.append("nothing accepted afterwards in \(silent.named)") }
         if fault.end == nil {
             notes.append("never healed")
         } else if fault.caughtUp == nil {

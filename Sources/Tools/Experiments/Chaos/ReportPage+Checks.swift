@@ -5,18 +5,14 @@ import Text
 extension ReportPage {
     /// What the verdict rests on, and what it says nothing about.
     static func checks(_ run: RunRecord, _ evaluation: Evaluation) -> Markup {
-        let problems: [Markup] = (run.audit.map { $0.problems + $0.unchecked } ?? []).prefix(20).map {
-            "<p class='bad'>\($0.shortened(to: 500))</p>\n"
-        }
+        let problems = (run.audit.map { $0.problems + $0.unchecked } ?? []).prefix(20).map { $0.shortened(to: 500) }
         let gaps: [Markup] = untested(run).map { "<li>\($0)</li>\n" }
         return """
             <div class='columns'>
             <div>
             <h2>What was checked</h2>
-            <table>
-            <tr><th>invariant</th><th>checked for</th><th>holds</th></tr>
-            \(invariants(run, evaluation))</table>
-            \(problems)</div>
+            \(Page.table(["invariant", "checked for", "holds"], invariants(run, evaluation)))
+            \(Page.paragraphs(problems, look: "bad"))</div>
             <div>
             <h2>What was not tested</h2>
             <ul>
@@ -26,12 +22,11 @@ extension ReportPage {
             """
     }
 
-    private static func invariants(_ run: RunRecord, _ evaluation: Evaluation) -> [Markup] {
+    private static func invariants(_ run: RunRecord, _ evaluation: Evaluation) -> [[Markup]] {
         /// - Parameter holds: `nil` = nobody knows.
-        func row(_ what: String, _ howOften: String, _ holds: Bool?) -> Markup {
-            let result =
-                holds.map { $0 ? Mark.good.around("yes") : Mark.bad.around("no") } ?? Mark.doubt.around("unknown")
-            return "<tr><td>\(what)</td><td>\(howOften)</td><td>\(result)</td></tr>\n"
+        func row(_ what: String, _ howOften: String, _ holds: Bool?) -> [Markup] {
+            let result = holds.map { $0 ? Mark.good.around("yes") : Mark.bad.around("no") }
+            return ["\(what)", "\(howOften)", result ?? Mark.doubt.around("unknown")]
         }
         let audit = run.audit
         let outcomes = (audit?.acknowledged ?? 0).counted("outcome")

@@ -4,8 +4,7 @@ import Text
 extension ReportPage {
     /// What a fault's row shows after a click on it. Takes about `room` bytes at most.
     static func details(_ row: Evaluation.Row, _ run: RunRecord, room: Int) -> Markup {
-        let sentences: [Markup] = facts(row).map { "<p>\($0)</p>\n" }
-        let text: Markup = "\(sentences)"
+        let text: Markup = "\(Page.paragraphs(facts(row)))"
         let rest = room - text.size
         let drawing = acceptances(around: row.fault, run, room: rest * 3 / 4)
         return "\(text)\(drawing)\(logs(around: row.fault, run, room: rest - drawing.size))"
@@ -17,90 +16,61 @@ extension ReportPage {
         let end = fault.end.map { "ended at \(Readable.seconds($0))" } ?? "never ended"
         var times = "Began at \(Readable.seconds(fault.begin)), \(end)"
         if let caughtUp = fault.caughtUp { times += "; the nodes had caught up at \(Readable.seconds(caughtUp))" }
-        var facts = ["\(times)."]
+        var facts = ["\(times)."] + row.notes.map { "\($0.sentence)." }
         if case .ineffective(let why) = row.effect { facts.append("The fault affected no payments: \(why).") }
         if !fault.evidence.isEmpty { facts.append("Evidence: \(fault.evidence.joined(separator: "; ")).") }
         return facts
     }
 
-    // MARK: - Acceptances
-
     /// From a second before the fault until four seconds after it.
     private static func acceptances(around fault: RunRecord.Fault, _ run: RunRecord, room: Int) -> Markup {
-        let length = Double(run.series.map(\.counts.count).max() ?? 0) / 100
-        let begin = max(fault.begin - 1, 0)
-        let end = min(fault.begin + 4, length)
+        let (begin, end) = (max(fault.begin - 1, 0), min(fault.begin + 4, length(of: run)))
         guard end > begin else { return "" }
-        let band = TimeAxis.Band(begin: fault.begin, end: fault.end ?? end, name: "", text: "")
-        let axis = TimeAxis(from: begin, to: end, bands: [band])
-        let width = columnWidth(run)
-        var rows = longestFirst(fault.shards).map { outage -> Strips.Row in
-            let counts = run.series.first { $0.shard == outage.shard }?.counts ?? []
-            let visible = Array(counts.dropFirst(Int(begin * 100)).prefix(Int((end - begin) * 100)))
-            let columns = stride(from: 0, to: visible.count, by: width).map { first in
-                visible[first..<min(first + width, visible.count)].reduce(0, +)
+        let band = Axis.Band(begin: fault.begin, end: fault.end ?? end, name: "", text: "")
+        let axis = Axis(from: begin, to: end, bands: [band])
+        // In hundredths of a second. A gap must be so long that some payments were due in it.
+        let shortest = [1, 2, 5].first { run.rate * $0 >= 400 * run.shards } ?? 10
+        let outages = fault.shards.filter(\.hadPayments).map { (shard: $0.shard, time: $0.milliseconds ?? .infinity) }
+        let lanes = outages.sorted { $0.time > $1.time }.map { shard, time -> Lane in
+            let counts = run.series.first { $0.shard == shard }?.counts ?? []
+            var spans: [Lane.Span] = []
+            for index in counts.indices.clamped(to: Int(begin * 100)..<Int(end * 100)) where counts[index] > 0 {
+                let now = Double(index) / 100
+                if let last = spans.last, Int(((now - last.end) * 100).rounded()) < shortest {
+                    spans[spans.count - 1].end = now + 0.01
+                } else {
+                    spans.append((now, now + 0.01, .flow, ""))
+                }
             }
-            return Strips.Row(name(of: outage), columns)
+            return Lane("\(name(ofShard: shard)), \(Readable.milliseconds(time))", spans)
         }
-        var hasHeights = true
-        while true {
-            let title = "Accepted payments, one column for \(width * 10) ms"
-            let strips = Strips(title, rows, on: axis, hasHeights: hasHeights).markup
-            if strips.size <= room || rows.isEmpty {
-                let hidden = fault.shards.count - rows.count
-                let note: Markup = "<p class='soft'>Left out: \(hidden) shards with shorter outages.</p>\n"
-                return hidden == 0 ? strips : "\(strips)\(note)"
-            }
-            // First the columns lose their heights. If that is not enough, the shortest outages are left out.
-            if hasHeights { hasHeights = false } else { rows.removeLast((rows.count + 3) / 4) }
+        // The shortest outages are left out until the rest fits.
+        for count in lanes.indices.reversed().map({ $0 + 1 }) {
+            let title = "When payments were accepted: \(count) of \(lanes.count.counted("affected shard"))"
+            let chart: Markup = "\(Lane.chart(title, Array(lanes.prefix(count)), on: axis))\(axis.labels)"
+            if chart.size <= room { return chart }
         }
+        return ""
     }
-
-    /// Hundredths of a second. Wide enough that a column without payments means something.
-    private static func columnWidth(_ run: RunRecord) -> Int {
-        let perSecond = Double(run.rate) / Double(max(run.shards, 1))
-        return [1, 2, 5].first { perSecond * Double($0) >= 400 } ?? 10
-    }
-
-    private static func longestFirst(_ outages: [RunRecord.Outage]) -> [RunRecord.Outage] {
-        func length(_ outage: RunRecord.Outage) -> Double {
-            outage.hadPayments ? outage.milliseconds ?? .infinity : -1
-        }
-        return outages.sorted { length($0) > length($1) }
-    }
-
-    private static func name(of outage: RunRecord.Outage) -> String {
-        let shard = name(ofShard: outage.shard)
-        guard outage.hadPayments else { return shard }
-        return "\(shard), \(Readable.milliseconds(outage.milliseconds ?? .infinity))"
-    }
-
-    // MARK: - Logs
 
     /// What the nodes logged within a second of the beginning or the end of the fault.
     private static func logs(around fault: RunRecord.Fault, _ run: RunRecord, room: Int) -> Markup {
         func distance(_ line: RunRecord.LogLine) -> Double {
             min(abs(line.time - fault.begin), abs(line.time - (fault.end ?? fault.begin)))
         }
+        func text(_ line: RunRecord.LogLine) -> Markup {
+            // The time in the run replaces the time of day.
+            let message = (LogFormat.split(line.text)?.rest ?? line.text).shortened(to: 240)
+            return "\(Fixed(line.time).description) s  node \(Int(line.node))  \(message)\n"
+        }
         let near = run.logs.filter { distance($0) <= 1 }.sorted { distance($0) < distance($1) }
-        var shown: [(time: Double, text: Markup)] = []
         var size = 200
-        for line in near {
-            let plain = "\(Fixed(line.time)) s  node \(line.node)  \(message(line))\n"
-            let text: Markup = "\(plain)"
-            size += text.size
-            guard size <= room else { break }
-            shown.append((time: line.time, text: text))
+        let shown = near.prefix { line in
+            size += text(line).size
+            return size <= room
         }
         guard !shown.isEmpty else { return "" }
-        let lines = shown.sorted { $0.time < $1.time }.map { $0.text }
-        let hidden = near.count - shown.count
-        let more: Markup = hidden == 0 ? "" : "<p class='soft'>\(hidden) more lines are in the nodes' logs.</p>\n"
-        return "<h3>Log lines within a second of the beginning or the end</h3>\n<pre>\(lines)</pre>\n\(more)"
-    }
-
-    /// The text of a line without the time of day. The time in the run stands before it already.
-    private static func message(_ line: RunRecord.LogLine) -> String {
-        (LogFormat.split(line.text)?.rest ?? line.text).shortened(to: 240)
+        let title = "\(shown.count) of \(near.count.counted("log line")) within a second of the beginning or the end"
+        return "<h3>\(title)</h3>\n<pre>\(shown.sorted { $0.time < $1.time }.map(text))</pre>\n"
     }
 }

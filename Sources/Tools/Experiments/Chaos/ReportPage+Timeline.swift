@@ -27,77 +27,62 @@ extension ReportPage {
         let axis = axis(run, frame, hasRows: true)
         return Page.plot(
             "Timeline", note: "Times count from the beginning of the load. The numbered grey bands are the faults.",
-            [axis.names, axis.times] + charts(run, frame, axis) + [shards(run, axis).markup, axis.times])
+            [axis.names, axis.labels] + charts(run, frame, axis) + [shards(run, axis), axis.labels])
     }
 
     /// Throughput, latency, and the states of the nodes.
-    static func charts(_ run: RunRecord, _ frame: Frame, _ axis: TimeAxis) -> [Markup] {
-        [payments(run, frame, axis).markup, latencies(run, frame, axis).markup, nodes(run, axis).markup]
+    static func charts(_ run: RunRecord, _ frame: Frame, _ axis: Axis) -> [Markup] {
+        /// One value for each tenth of a second, in the middle of it.
+        func series(_ name: String, _ look: Series.Look, _ value: (LoadInterval) -> Double?) -> Series {
+            Series(name, look, run.tenths.map { Series.Point($0.end - 0.05, value($0)) })
+        }
+        let rates = [
+            series("accepted", .area) { Double($0.accepted) * 10 },
+            series("offered", .thin) { Double($0.offered) * 10 },
+        ]
+        let times = [
+            series("p50", .blue) { $0.p50Ms > 0 ? $0.p50Ms : nil },
+            series("p99", .orange) { $0.p99Ms > 0 ? $0.p99Ms : nil },
+        ]
+        let payments = Chart("Throughput, TPS", rates, on: axis, scale: frame.payments, text: Readable.whole)
+        var latencies = Chart("Latency", times, on: axis, scale: frame.latencies, text: Readable.milliseconds)
+        latencies.limit = (run.lateLimitMs, "late above \(Readable.milliseconds(run.lateLimitMs))")
+        return [payments.markup, latencies.markup, nodes(run, axis)]
     }
 
     /// - Parameter hasRows: whether the page has a row for each fault, to which the faults on the axis can lead.
-    static func axis(_ run: RunRecord, _ frame: Frame, hasRows: Bool) -> TimeAxis {
+    static func axis(_ run: RunRecord, _ frame: Frame, hasRows: Bool) -> Axis {
         let injected = run.faults.filter { $0.failure == nil }
-        let bands = injected.map { fault -> TimeAxis.Band in
-            TimeAxis.Band(
+        let bands = injected.map { fault -> Axis.Band in
+            Axis.Band(
                 begin: fault.begin, end: fault.end ?? length(of: run), name: "\(fault.number)",
                 text: "\(fault.number): \(fault.text)", id: hasRows ? id(of: fault) : nil)
         }
-        return TimeAxis(to: frame.length, bands: bands)
+        return Axis(to: frame.length, bands: bands)
     }
 
-    private static func payments(_ run: RunRecord, _ frame: Frame, _ axis: TimeAxis) -> TimeChart {
-        let due = points(run) { Double($0.offered) * 10 }
-        let accepted = points(run) { Double($0.accepted) * 10 }
-        return TimeChart(
-            "Throughput, TPS", [.init("accepted", .area, accepted), .init("offered", .thin, due)], on: axis,
-            scale: frame.payments, text: Readable.whole)
-    }
-
-    private static func latencies(_ run: RunRecord, _ frame: Frame, _ axis: TimeAxis) -> TimeChart {
-        let middle = points(run) { $0.p50Ms > 0 ? $0.p50Ms : nil }
-        let high = points(run) { $0.p99Ms > 0 ? $0.p99Ms : nil }
-        var chart = TimeChart(
-            "Latency", [.init("p50", .blue, middle), .init("p99", .orange, high)], on: axis,
-            scale: frame.latencies, text: Readable.milliseconds)
-        chart.limit = (run.lateLimitMs, "late above \(Readable.milliseconds(run.lateLimitMs))")
-        return chart
-    }
-
-    /// One value for each tenth of a second, in the middle of it.
-    private static func points(_ run: RunRecord, _ value: (LoadInterval) -> Double?) -> [Series.Point] {
-        run.tenths.map { Series.Point($0.end - 0.05, value($0)) }
-    }
-
-    private static func nodes(_ run: RunRecord, _ axis: TimeAxis) -> Lanes {
-        let states: [(look: Lanes.Look, name: String)] = [
-            (look: .quiet, name: "up"), (look: .busy, name: "catching up"), (look: .still, name: "paused"),
-            (look: .lost, name: "down"),
+    private static func nodes(_ run: RunRecord, _ axis: Axis) -> Markup {
+        let states: [(look: Lane.Look, name: String)] = [
+            (.quiet, "up"), (.busy, "catching up"), (.still, "paused"), (.lost, "down"),
         ]
-        let lanes = run.nodes.map { node -> Lanes.Lane in
-            let spans = run.nodeSpans.filter { $0.of == node.id }.map { span -> Lanes.Span in
-                let look = states.first { $0.name == span.value }?.look ?? .busy
-                return Lanes.Span(begin: span.begin, end: span.end, look: look)
+        let lanes = run.nodes.map { node -> Lane in
+            let spans = run.nodeSpans.filter { $0.of == node.id }.map { span -> Lane.Span in
+                (span.begin, span.end, states.first { $0.name == span.value }?.look ?? .busy, "")
             }
-            return Lanes.Lane("node \(node.id) \(node.city)", spans)
+            return Lane("node \(node.id) \(node.city)", spans)
         }
-        return Lanes("Nodes", lanes, legend: states, on: axis)
+        return Lane.chart("Nodes", lanes, legend: states, on: axis)
     }
 
-    private static func shards(_ run: RunRecord, _ axis: TimeAxis) -> Lanes {
-        let lanes = Set(run.leaderSpans.map(\.of)).sorted().map { shard -> Lanes.Lane in
-            let spans = run.leaderSpans.filter { $0.of == shard }.map { span -> Lanes.Span in
-                guard let leader = run.nodes.firstIndex(where: { "\($0.id)" == span.value }) else {
-                    return Lanes.Span(begin: span.begin, end: span.end, look: .lost)
-                }
-                return Lanes.Span(begin: span.begin, end: span.end, look: .colour(leader), name: span.value)
+    private static func shards(_ run: RunRecord, _ axis: Axis) -> Markup {
+        let leaders = run.nodes.enumerated().map { (look: Lane.Look.colour($0), name: "node \($1.id)") }
+        let lanes = Set(run.leaderSpans.map(\.of)).sorted().map { shard -> Lane in
+            let spans = run.leaderSpans.filter { $0.of == shard }.map { span -> Lane.Span in
+                let look = leaders.first { $0.name == "node \(span.value)" }?.look
+                return (span.begin, span.end, look ?? .lost, look == nil ? "" : span.value)
             }
-            return Lanes.Lane(name(ofShard: shard), spans)
+            return Lane(name(ofShard: shard), spans)
         }
-        let leaders = run.nodes.enumerated().map { place, node in
-            (look: Lanes.Look.colour(place), name: "node \(node.id)")
-        }
-        let legend = leaders + [(look: Lanes.Look.lost, name: "no leader")]
-        return Lanes("Raft leaders", lanes, legend: legend, on: axis)
+        return Lane.chart("Raft leaders", lanes, legend: leaders + [(.lost, "no leader")], on: axis)
     }
 }

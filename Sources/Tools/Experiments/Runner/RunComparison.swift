@@ -151,7 +151,7 @@ package struct RunComparison: Sendable {
             \(axis.texts)<div class='plot'>
             \(axis.names)
             \(ReportPage.charts(run, frame, axis))
-            \(axis.times)
+            \(axis.labels)
             </div>
 
             """
