@@ -21,7 +21,7 @@ struct PlanPageTests {
         #expect(PageTags.problems(ofReport: html) == [])
         #expect(html.contains("<h1>21 machines are enough until 2028-02"))
         // Three charts of latency, with dots in two colours, and the forecast.
-        #expect(html.split(separator: "<svg class='chart'").count == 5)
+        #expect(html.split(separator: "<h3>").count == 5)
         #expect(html.contains("path class='dot'") && html.contains("path class='dot orange'"))
         #expect(html.contains("SLO: p99 20 ms") && html.contains("middle: 2028-02"))
         for part in ["Measured", "Derived: what runs out first", "Assumed", "All trials", "Conditions"] {
