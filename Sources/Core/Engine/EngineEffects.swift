@@ -47,4 +47,9 @@ package struct EngineFailure: Error, Sendable {
     package var isConfiguration: Bool
     /// What is wrong, where, and what to do.
     package var text: String
+
+    package init(isConfiguration: Bool, text: String) {
+        self.isConfiguration = isConfiguration
+        self.text = text
+    }
 }
