@@ -109,7 +109,8 @@ extension Demo {
         let found = try await poll(for: .seconds(3)) { () -> String? in
             for name in FileStore.names(data) ?? [] where name.hasPrefix("segment-") {
                 let file = try? Data(contentsOf: URL(fileURLWithPath: "\(data)/\(name)"), options: .alwaysMapped)
-                if let bytes = file?.range(of: wanted) { return "\(name), byte \(bytes.lowerBound)" }
+                // The log of a new cluster is short. The rest of the file is only prepared, and takes long to search.
+                if let bytes = file?.prefix(64 << 20).range(of: wanted) { return "\(name), byte \(bytes.lowerBound)" }
             }
             return nil
         }
