@@ -31,9 +31,15 @@ struct RefundCommand: PaymentRetry {
     var isRepeated: Bool { id != nil }
     private var workspace: Workspace { options.workspace }
 
-    func run() async throws {
+    /// Inlined into `run`, it crashes the optimiser of Swift 6.3 ("While splitting coroutine").
+    @inline(never)
+    private func checkOptions() throws {
         if let currency { _ = try amount?.minorUnits(in: currency.number) }
         guard (payee == nil) == (paid == nil) else { throw FlagError("give --payee and --paid together") }
+    }
+
+    func run() async throws {
+        try checkOptions()
         do {
             try await refund(original())
         } catch {
