@@ -6,5 +6,8 @@ cd "$(dirname "$0")/.."
 scripts/prerequisites.sh xmllint:libxml2-utils zbarimg:zbar-tools
 unset SUANPAN_MUTATIONS
 printf '\n%(%T)T  %s\n' -1 "Building everything, about 7 minutes the first time; then the tests, about a minute."
-exec swift test --configuration release --disable-testable-imports --disable-xctest \
-    --skip '^(ClusterTests|SimulationTests)\.'
+test=(swift test --configuration release --disable-testable-imports --disable-xctest)
+# Tests with sockets have timeouts. Among the others, their tasks would wait for a thread for a minute.
+sockets='ConsoleTests|HTTPTests|LocalClusterTests|NodeTests|WorkloadTests'
+"${test[@]}" --skip "^(ClusterTests|SimulationTests|$sockets)\."
+exec "${test[@]}" --skip-build --filter "^($sockets)\."

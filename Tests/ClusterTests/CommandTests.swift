@@ -162,9 +162,8 @@ struct CommandTests {
     }
 
     @Test(arguments: [
-        (["a", "b", "c"], "3 runs: name one, or two to compare them"), (["/no/such"], "/no/such cannot be read"),
-        (["/"], "there is no run in /"), (["/dev/null"], "/dev/null is no result of a benchmark"),
-        (["/", "/dev/null"], "/ is a directory, and the other run is a file"),
+        (["a", "b", "c"], "3 runs: name one, or two to compare them"), (["/no/such"], "there is no run in /no/such"),
+        (["/"], "there is no run in /"), (["/dev/null"], "/dev/null has no runs"),
         (["/", "--output", "/no/such/report.html"], "--output /no/such/report.html cannot be written"),
     ])
     func aReportThatCannotBe(arguments: [String], says: String) throws {

@@ -3,7 +3,8 @@ import SuanpanClient
 import Testing
 
 /// The public client library, and the programs in docs/examples.
-extension RealProcesses {
+/// They run alone, because other tests block the threads that their tasks need.
+extension TimedProcesses {
     @Test func theExamplesPayAndAuthorise() async throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2)
         defer { cluster.end() }

@@ -7,20 +7,15 @@ extension RealProcesses {
     @Test func aNodeStaysPartitionedWhenItStartsAgain() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 1, "--allow-faults")
         defer { cluster.end() }
-        var cut = NodeFaults.Way()
-        cut.isPartitioned = true
-        var faults = NodeFaults()
-        faults.revision = 7
-        faults.links = [1, 2].map { NodeFaults.Link(peer: $0, incoming: cut, outgoing: cut) }
-        try cluster.setFaults(faults, of: 3)
-        try cluster.awaitPeers([], of: 3, revision: 7)
+        try cluster.mustRun(["cluster", "partition", "3"])
+        try cluster.awaitPeers([], of: 3, revision: 1)
         #expect(cluster.log(of: 3).contains("to node 1: partitioned"))
 
         try cluster.kill(.node(3))
         let connections = cluster.connections(inLogOf: 3)
         try cluster.restart(.node(3))
         try eventually("node 3 has called the others in vain") { try cluster.faults(of: 3)?.delayedBytes ?? 0 >= 4 }
-        try cluster.awaitPeers([], of: 3, revision: 7)
+        try cluster.awaitPeers([], of: 3, revision: 1)
         #expect(cluster.connections(inLogOf: 3) == connections)
         // Its leaders remember a process that had all entries. A rolling restart must not go on because of that.
         let status = try cluster.run("cluster", "status")
@@ -29,8 +24,9 @@ extension RealProcesses {
         // A file that cannot be read changes nothing.
         try cluster.setFaults("{", of: 3)
         try eventually("node 3 complains") { cluster.log(of: 3).contains("event=faults_unreadable") }
-        try cluster.awaitPeers([], of: 3, revision: 7)
+        try cluster.awaitPeers([], of: 3, revision: 1)
         try cluster.setFaults(NodeFaults(), of: 3)
+        try cluster.mustRun(["cluster", "heal"])
         try cluster.awaitPeers([1, 2], of: 3, revision: 0)
     }
 

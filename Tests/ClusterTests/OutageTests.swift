@@ -20,8 +20,9 @@ extension RealProcesses {
             ]).wait()
             #expect(format.code == 0, "\(format)")
         }
-        try cluster.restart(.all)
-        try eventually("node 3 logs what is wrong") { cluster.log(of: 3).contains("event=replica_empty") }
+        // It waits for leaders in vain, and keeps the nodes running.
+        let up = try cluster.start(["cluster", "up"])
+        try up.awaitWhileRunning("node 3's log event") { cluster.log(of: 3).contains("event=replica_empty") }
         let refused = try cluster.run("cluster", "recover")
         #expect(refused.code == 1 && refused.error.contains("nothing was changed"), "\(refused)")
         #expect(refused.out.contains("node 3"), "\(refused)")

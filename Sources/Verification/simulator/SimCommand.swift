@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClearingModel
 import CommandSupport
 import Configuration
 import Simulation

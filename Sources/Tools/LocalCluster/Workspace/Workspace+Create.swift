@@ -48,6 +48,7 @@ extension Workspace {
         where name.hasPrefix("node-") || name.hasPrefix("topology.yaml") || name == "certificates" {
             try FileStore.removeAll("\(root)/\(name)")
         }
+        try FileStore.removeAll(centralBankRevisionFile)
         // Remove this file last, so that an interrupted removal can be repeated.
         try FileStore.removeAll(unfinishedFile)
         return true
