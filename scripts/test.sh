@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the tests that need no other process, with a release build. The tests use only the public interfaces.
+# Runs the tests that need no other process, with a release build. The tests use no `@testable` import.
 # `scripts/test-clusters.sh` runs all others.
 set -euo pipefail
 cd "$(dirname "$0")/.."

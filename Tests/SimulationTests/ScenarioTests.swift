@@ -304,7 +304,7 @@ struct ScenarioTests {
             parameters.faultKinds = [.damage, .kill, .powerOff, .days, .isolate]
             parameters.faults = 45
             parameters.isBeyondBudget = false
-            (parameters.hasSettlement, parameters.isPrefunded) = (false, false)
+            (parameters.hasSettlement, parameters.isPrefunded, parameters.hasFetches) = (false, false, false)
             let story = Story(World(parameters: parameters))
             #expect(story.result.violation == nil, "\(story.result.violation.map { "\($0)" } ?? "")")
             // Apply stood in front of it, on a replica whose checkpoint was damaged too.

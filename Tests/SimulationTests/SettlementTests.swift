@@ -47,7 +47,7 @@ struct SettlementTests {
         parameters.shards = 2
         parameters.scenario = []
         parameters.schedule = 1
-        #expect(!run(parameters).lines("has defaulted").isEmpty)
+        #expect(run(parameters).lines("participant ").contains { $0.text.hasSuffix("has defaulted") })
     }
 
     @Test("settles two currencies by themselves, and accepts no payment between them")

@@ -37,7 +37,7 @@ struct HostileParticipant {
             guard let foreign = workload.recall(), !foreign.id.isNote else { return nil }
             let guess = payment(foreign.id, of: 1)
             return .submit(random.oneIn(2) ? guess.accepting : guess.rejecting(.debitDeclined))
-        case 2, 3: return workload.recall().map { .fetch($0.id) }
+        case 2...3 where workload.parameters.hasFetches: return workload.recall().map { .fetch($0.id) }
         default: return nil
         }
     }

@@ -166,7 +166,7 @@ struct SimulatedWorkload {
     }
 
     private mutating func lookUp(_ id: TransactionID) -> PaymentRequest.Kind {
-        random.oneIn(2) ? .query(id) : .fetch(id)
+        parameters.hasFetches && random.oneIn(2) ? .fetch(id) : .query(id)
     }
 
     /// A request that makes the id of a record void. A note cannot be made void, so it is only sent again.

@@ -48,6 +48,8 @@ package struct WorldParameters: Sendable {
     package var hasHostile = false
     /// Whether operators change profiles, and try to move BICs and member ids between participants.
     package var hasProfiles = false
+    /// Whether half of the look-ups are fetches, and the hostile participant fetches the payments of others.
+    package var hasFetches = false
     /// While this many bytes wait for a subscriber, it gets nothing more.
     var feedWindow = 4_096
     /// Number of old records that a node looks at for subscribers in a tick.
@@ -126,6 +128,7 @@ package struct WorldParameters: Sendable {
         it.restartsCredits = random.oneIn(4) && it.shards > 1
         it.hasHostile = random.oneIn(2)
         it.hasProfiles = random.oneIn(3)
+        it.hasFetches = random.oneIn(2)
         var clockRandom = SeededRandom(seed: seed ^ 0xC10C_BAC4)
         if clockRandom.oneIn(3) { it.faultKinds.append(.clocksBack) }
         if clockRandom.oneIn(6) { it.faultKinds.append(.clocksWrongAtStart) }
@@ -174,6 +177,7 @@ package struct WorldParameters: Sendable {
         if hasHostile { parts.append("a hostile participant") }
         if hasSettlement { parts.append(schedule > 0 ? "cut-offs every \(schedule) s" : "cut-offs by hand") }
         if hasProfiles { parts.append("profiles") }
+        if hasFetches { parts.append("fetches") }
         if isPrefunded { parts.append("prefunded") }
         if hasTwoCurrencies { parts.append("two currencies") }
         if restartsCredits { parts.append("restarts of credits") }
