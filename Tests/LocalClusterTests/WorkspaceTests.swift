@@ -97,6 +97,12 @@ struct WorkspaceTests {
         #expect(!FileManager.default.fileExists(atPath: workspace.root))
     }
 
+    @Test func theFreeSpaceOfADisk() async throws {
+        try await create()
+        #expect(FileStore.freeBytes(workspace.root) ?? 0 > 1 << 20)
+        #expect(FileStore.freeBytes(workspace.root + "/nothing") == nil)
+    }
+
     /// The command was killed just before its last step.
     @Test func aClusterThatIsHalfMadeCanBeMadeAgainAndPurged() async throws {
         for _ in 1...2 {

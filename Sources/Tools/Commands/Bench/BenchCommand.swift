@@ -24,7 +24,7 @@ struct BenchCommand: AsyncParsableCommand {
             Example:
               suanpan bench --case lone --duration 2s
             """)
-    @Option(help: "Where the clusters are made; on a disk. Default: .build/bench", completion: .directory)
+    @Option(help: "Where the clusters are made; on a disk.", completion: .directory)
     var dir = ".build/bench"
     @Option(
         name: .customLong("case"),

@@ -16,6 +16,8 @@ struct ParticipantsFund: PaymentRetry {
             The participant can spend it at once. The open window is settled with it, and so are later ones. A window \
             that was cut off before is not. The central bank is simulated (see 'suanpan simulate central-bank').
 
+            Exit code 2 means that money may have moved: continue with --transfer, and it moves only once.
+
             Example:
               suanpan participants fund 17 1000.00 --currency CNY
             """)
@@ -32,6 +34,8 @@ struct ParticipantsWithdraw: PaymentRetry {
         discussion: """
             Money that a window may still need stays until 'suanpan settle' has settled the window. So does money that \
             the participant was paid in such a window. 'suanpan participants position' shows how much is withdrawable.
+
+            Exit code 2 means that money may have moved: continue with --transfer, and it moves only once.
 
             Examples:
               suanpan participants fund 25 1000.00 --currency CNY

@@ -99,7 +99,7 @@ struct ParticipantsList: AsyncParsableCommand {
     enum Subject: EnumerableFlag {
         case participants, profiles, permissions, merchants
 
-        static func help(for value: Self) -> ArgumentHelp? { "What to list." }
+        static func help(for value: Self) -> ArgumentHelp? { "List the \(value)." }
     }
 
     static let configuration = CommandConfiguration(
