@@ -15,9 +15,9 @@ extension TimedProcesses {
         let load = try #require(run["load"] as? [String: Any])
         #expect(abs((load["seconds"] as? Double ?? 0) - 1) < 0.5 && load["p50Ms"] as? Double ?? 0 > 0, "\(load)")
         #expect(load["acceptedPerSecond"] as? Double ?? 0 > 100 && load["unknown"] as? Int == 0, "\(load)")
-        let processes = try #require(run["processes"] as? [[String: Any]])
-        #expect(processes.map { $0["name"] as? String } == ["load", "node-1", "node-2", "node-3"])
-        let uses = processes.compactMap { $0["use"] as? [String: Any] }
+        let processes = try #require(run["processes"] as? [String: [String: Any]])
+        #expect(processes.keys.sorted() == ["load", "node-1", "node-2", "node-3"])
+        let uses = processes.sorted { $0.key < $1.key }.map(\.value)
         let figures = { (name: String) in uses.map { $0[name] as? Double ?? 0 } }
         let cpu = uses.map { ($0["cpu"] as? [String: Double] ?? [:]).values.reduce(0, +) }
         let decided = try #require(load["decidedInTime"] as? Double)

@@ -41,7 +41,7 @@ extension TimedProcesses {
         let load = try Load(cluster, rate: 2_000, seconds: 20)
         try load.awaitSecond(2)
         try cluster.kill(.all)
-        #expect(cluster.processes.count == 1, "only the load is left")
+        #expect(cluster.processes.count == 2, "only the load and the supervisor are left")
         try cluster.upAgain()
         try load.awaitSecond(8)
         load.interrupt()

@@ -68,7 +68,7 @@ final class PlanStage {
         let copies = payments * Double(topology.placements[0].nodes.count)
         let reserve = Limits.diskReserveBytes + Limits.segmentBytes * topology.nodes.count
         let disk = copies * Self.bytesPerPayment.disk + Double(reserve)
-        if let free = FileStore.freeBytes(workspace.root).map(Double.init), free < disk {
+        if let free = FileStore.freeBytes(workspace.root).map({ Double($0) }), free < disk {
             let advice =
                 testbed.isOwn ? "name a file on a larger disk with --out" : "start the cluster on an empty disk"
             return .configuration(

@@ -1,4 +1,3 @@
-import CPlatform
 import FoundationEssentials
 import Glibc
 import SystemPackage
@@ -127,12 +126,7 @@ package enum FileStore {
 
     /// The free bytes of the disk with this directory; `nil` if the disk does not tell them.
     package static func freeBytes(_ path: String) -> UInt64? {
-        // Not `FileManager`: on some file systems it reports 0.
-        let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard descriptor >= 0 else { return nil }
-        defer { close(descriptor) }
-        var bytes: UInt64 = 0
-        return suanpan_free_bytes(descriptor, &bytes) == 0 ? bytes : nil
+        (try? FileManager.default.attributesOfFileSystem(forPath: path))?[.systemFreeSize] as? UInt64
     }
 
     package static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
