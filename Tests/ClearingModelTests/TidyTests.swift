@@ -58,6 +58,16 @@ struct TidyTests {
         expectImports(of: try Self.sansIOFiles(of: target), where: allowed.contains)
     }
 
+    /// For a `UInt64`, the compiler chooses `Double(bitPattern:)`.
+    @Test(arguments: sansIO + ["Node", "LocalCluster", "Workload", "Experiments", "Console", "Commands"])
+    func noNumberIsMappedWithDoubleInit(target: String) throws {
+        for file in try SourceFile.all(of: target) {
+            for (number, line) in file.lines where line.contains("(Double.init)") {
+                Issue.record("\(file.path):\(number): write { Double($0) }")
+            }
+        }
+    }
+
     @Test func theAuditSharesNoCodeWithLogAndLedger() throws {
         expectImports(of: try SourceFile.all(of: "Audit")) { $0 == "ClearingModel" || !Self.core.contains($0) }
     }

@@ -27,7 +27,7 @@ struct MutationTests {
         KnownBug(
             mutation: "cutBelowSynced", seed: 69, foundBy: ["KeptOverRestarts", "NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "applyUncommitted", seed: 1, foundBy: ["CommittedOnQuorum"]),
-        KnownBug(mutation: "changeMembershipEarly", seed: 204, foundBy: ["MembershipAfterCommit"]),
+        KnownBug(mutation: "changeMembershipEarly", seed: 226, foundBy: ["MembershipAfterCommit"]),
         KnownBug(mutation: "trustNewDisk", seed: 3, foundBy: ["NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "followClockLeaps", seed: 13, foundBy: ["DaysKeepTime"]),
         KnownBug(mutation: "notifyDuplicates", seed: 1, foundBy: ["NotifiedPayments"]),
@@ -41,7 +41,7 @@ struct MutationTests {
         KnownBug(mutation: "resumeReserved", seed: 19, foundBy: ["PaidOnce"]),
         KnownBug(mutation: "acceptBlocked", seed: 2, foundBy: ["RightsAtAcceptance"]),
         KnownBug(mutation: "leakOutcomes", seed: 1, foundBy: ["OnlyPartiesLearn"]),
-        KnownBug(mutation: "leakRecords", seed: 1, foundBy: ["OnlyPartiesLearn"]),
+        KnownBug(mutation: "leakRecords", seed: 2, foundBy: ["OnlyPartiesLearn"]),
         KnownBug(mutation: "reserveWithoutCap", seed: 1, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "importEndsDefault", seed: 2, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "stopTimeouts", seed: 8, foundBy: ["TimeoutsRun", "Liveness"]),

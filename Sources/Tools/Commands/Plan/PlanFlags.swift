@@ -44,7 +44,7 @@ package struct PlanFlags: ParsableArguments {
         // The user gives the rate of today, and not that of the day of the earlier run.
         if let peak { (new.peak, new.date) = (Double(peak), date) }
         new.errors = errors ?? new.errors
-        new.average = average.map(Double.init) ?? new.average
+        new.average = average.map { Double($0) } ?? new.average
         new.events = events ?? new.events
         new.growth = growth ?? new.growth
         new.years = years ?? new.years

@@ -109,7 +109,7 @@ extension Scenario.Load {
     /// An estimate. It determines how much memory the journal reserves.
     fileprivate var expectedPayments: Int {
         let rate = rate ?? (inFlight == 1 ? 5_000 : batch > 1 ? 1_200_000 : 700_000)
-        let expected = payments.map(Double.init) ?? Double(rate) * (warmUp + (seconds ?? Benchmark.fullSeconds))
+        let expected = payments.map { Double($0) } ?? Double(rate) * (warmUp + (seconds ?? Benchmark.fullSeconds))
         return Int(min(expected, 50_000_000))
     }
 }

@@ -120,7 +120,7 @@ extension Scenario.Load {
     /// - Parameter isOpen: whether something other than its own time ends the load.
     package func plan(isOpen: Bool) -> LoadPlan {
         let end = isOpen || payments != nil ? Self.endless : seconds ?? Self.endless
-        let rate = rate.map(Double.init)
+        let rate = rate.map { Double($0) }
         guard let from, end > steady else { return LoadPlan(steps: [.init(rate: rate, seconds: warmUp + end)]) }
         return LoadPlan(steps: [
             .init(rate: Double(from), seconds: warmUp + steady), .init(rate: rate, seconds: end - steady),
