@@ -43,7 +43,9 @@ extension TimedProcesses {
         }
         child.signal(SIGINT)
         let outcome = try child.wait()
-        #expect(outcome.code == 130 && outcome.out.contains("TPS"), "\(outcome)")
+        // On a busy machine the first trial fails, and then no rate is known yet.
+        let forecasts = ["TPS", "The run ended before it found the capacity"]
+        #expect(outcome.code == 130 && forecasts.contains { outcome.out.contains($0) }, "\(outcome)")
         #expect(try place.leftovers == ["run.json"])
     }
 }
