@@ -3,4 +3,4 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh
-exec swift format --in-place --parallel --recursive Sources Tests Package.swift
+exec swift format --in-place --parallel --recursive Sources Tests docs/examples Package.swift

@@ -210,8 +210,9 @@ package struct RaftReplica: Sendable {
     }
 
     /// Handles a message of another replica. Messages may arrive in any order and more than once.
-    package mutating func step(_ message: RaftMessage, now: MonotonicTime, wall: WallTime, _ effects: inout [RaftEffect])
-    {
+    package mutating func step(
+        _ message: RaftMessage, now: MonotonicTime, wall: WallTime, _ effects: inout [RaftEffect]
+    ) {
         guard halted == nil, message.group == group, message.to == me, message.from.node != me.node else { return }
         guard noteIncarnation(message.from) else { return }
         observe(now, wall)
@@ -247,8 +248,9 @@ package struct RaftReplica: Sendable {
     }
 
     /// All writes up to `sequence` are durable. Releases everything that waited for them.
-    package mutating func persisted(through sequence: PersistSequence, now: MonotonicTime, _ effects: inout [RaftEffect])
-    {
+    package mutating func persisted(
+        through sequence: PersistSequence, now: MonotonicTime, _ effects: inout [RaftEffect]
+    ) {
         durability.complete(through: sequence)
         guard halted == nil else { return }
         observe(now, wall)

@@ -188,14 +188,12 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public var backfilledEntries: UInt64 = 0
     /// After the wall clock has jumped: by how many seconds it is ahead of the time that the node uses. Otherwise 0.
     public var clockJumpSeconds = 0
-    /// Payments that this node has accepted since it started. A duplicate counts again. `nil` = an
-    /// older program, which does not report it.
+    /// Payments that this node has accepted since it started. A duplicate counts again.
     public var accepted: UInt64?
     /// Free bytes on the disk of the data directory; `nil` = not known yet.
     public var freeBytes: UInt64?
-    /// `nil` = an older program, which does not report it.
+    /// The node process adds this and the certificates. An engine alone has `nil`.
     public var speed: Speed?
-    /// `nil` = an older program, which does not report it.
     public var certificates: Certificates?
     /// The effects of injected faults; `nil` if the node takes none.
     public var faults: NodeFaultReport?

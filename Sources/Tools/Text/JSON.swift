@@ -8,6 +8,7 @@ package enum JSON {
         encoder.nonConformingFloatEncodingStrategy =
             .convertToString(positiveInfinity: "Infinity", negativeInfinity: "-Infinity", nan: "NaN")
         // Only an `encode(to:)` that throws can fail now, and none of ours does.
+        // swift-format-ignore: NeverUseForceTry
         return Array(try! encoder.encode(value))
     }
 
