@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh xmllint:libxml2-utils zbarimg:zbar-tools
 unset SUANPAN_MUTATIONS
-printf '\n%(%T)T  %s\n' -1 "Building everything, about 7 minutes the first time; then the tests, about a minute."
+printf '\n%(%T)T  %s\n' -1 "Building everything, about 13 minutes the first time; then the tests, about two."
 test=(swift test --configuration release --disable-testable-imports --disable-xctest)
 # Tests with sockets have timeouts. Among the others, their tasks would wait for a thread for a minute.
 sockets='ConsoleTests|HTTPTests|LocalClusterTests|NodeTests|WorkloadTests'
