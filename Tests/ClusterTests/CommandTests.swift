@@ -9,7 +9,8 @@ struct CommandTests {
         (["clutser", "up", "--detach"], "unknown command 'clutser' of 'suanpan': did you mean 'cluster'?"),
         (["cluster", "staus"], "unknown command 'staus' of 'suanpan cluster': did you mean 'status'?"),
         (["participant"], "unknown command 'participant' of 'suanpan': did you mean 'participants'?"),
-        (["calendar", "shwo"], "did you mean 'show'?"), (["help", "cluster", "staus"], "did you mean 'status'?"),
+        (["window", "calendar", "shwo"], "did you mean 'show'?"),
+        (["help", "cluster", "staus"], "did you mean 'status'?"),
         // The command exists, but below another one.
         (["status", "--json"], "did you mean 'cluster status'?"),
         (["position", "17"], "did you mean 'participants position'?"), (["refund"], "did you mean 'payment refund'?"),
@@ -81,7 +82,7 @@ struct CommandTests {
     /// Whatever shows data takes `--json` as a flag, and its errors never reach the JSON.
     @Test(arguments: [
         ["cluster", "status"], ["cluster", "recover"], ["cluster", "faults"], ["cluster", "certificates"],
-        ["participants", "list"], ["calendar"], ["load"], ["audit"], ["simulate", "bank"],
+        ["participants", "list"], ["window", "calendar"], ["load"], ["audit"], ["simulate", "bank"],
         ["payment", "17-1-20261123-1"],
         ["participants", "position", "17"], ["payment", "subscribe", "17"], ["payment", "refund", "17-1-20261123-1"],
         ["payment", "resume", "17-1-20261123-1"],

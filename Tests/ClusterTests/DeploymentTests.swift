@@ -105,7 +105,7 @@ extension RealProcesses {
             try eventually("\(name) is healthy") { try cluster.launch(Array(check.dropFirst())).wait().code == 0 }
         }
         // An operator reaches the nodes from outside.
-        try cluster.mustRun(["calendar"])
+        try cluster.mustRun(["window", "calendar"])
     }
 
     /// They have four parts, as IPv4 addresses have, and differ only in the last one.

@@ -50,7 +50,7 @@ extension RealProcesses {
         try cluster.kill(.node(3))
         try cluster.mustRun(["participants", "set", "17", "--response-timeout", "2s"])
         try cluster.mustRun(["participants", "import", good])
-        try cluster.mustRun(["calendar", "hold"])
+        try cluster.mustRun(["window", "calendar", "hold"])
         let rows = try cluster.mustRun(["participants", "list", "--csv"]).out.split(separator: "\n")
         #expect(rows.contains { $0.hasPrefix("17,") && $0.contains(",2000,") }, "\(rows)")
     }

@@ -56,7 +56,7 @@ struct GatewayBatchTests {
         #expect(try paid(bank) == 1_100)
 
         // Another date needs a confirmation of each row, and only once.
-        try cluster.mustRun(["calendar", "open-next"])
+        try cluster.mustRun(["window", "calendar", "open-next"])
         let again = file(next, ["new", "wage-1", "wage-2"])
         try eventually("the next day") { try upload(other, again).status == 409 }
         #expect(lines(try upload(other, again, "confirm=1")) == [3, 4])

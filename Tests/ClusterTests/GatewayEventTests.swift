@@ -89,7 +89,7 @@ extension RealProcesses {
             try cluster.mustRun(["cluster", "clock", "1", "--ahead", "120h"])
             try cluster.restart(.node(1))
             let date = BusinessDay(Payment(sequence: 1).id.day.rawValue + 5 * jump).compactText
-            try eventually("the new day") { try cluster.run("calendar", "confirm", "--date", date).code == 0 }
+            try eventually("the new day") { try cluster.run("window", "calendar", "confirm", "--date", date).code == 0 }
         }
         try eventually("the first day's end") { try payer.get("/v1/payments/\(payer.id("old"))").status == 410 }
 

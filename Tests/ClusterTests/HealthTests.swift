@@ -19,10 +19,11 @@ extension RealProcesses {
         try cluster.awaitHealth("degraded: the clock of node 1 has jumped by ", code: 4)
         try cluster.restart(.node(1))
         try cluster.awaitHealth("down: the directory and shard 1 cannot clear payments\n", code: 5)
-        let refused = try cluster.run("calendar", "confirm", "--date", Payment(sequence: 1).id.day.compactText)
+        let refused = try cluster.run(
+            "window", "calendar", "confirm", "--date", Payment(sequence: 1).id.day.compactText)
         let date = try #require(refused.error.firstMatch(of: /shows\s+([0-9]{8})/), "\(refused)").1
         #expect(refused.code == 1)
-        try cluster.mustRun(["calendar", "confirm", "--date", String(date)])
+        try cluster.mustRun(["window", "calendar", "confirm", "--date", String(date)])
         try cluster.awaitHealth("healthy: ", code: 0)
     }
 

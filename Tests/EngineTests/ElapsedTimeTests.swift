@@ -156,7 +156,7 @@ struct OutageTests {
         confirm(today)
         #expect(cluster.blockers == [.clockAheadOfLog] && cluster.machines.contains { $0.has(.clockAheadOfLog) })
         #expect(scenario.refusal(scenario.payment(6, from: 0, to: 1)) == .dateNotConfirmed)
-        #expect(scenario.client.refusals.values.contains { $0.message.contains("suanpan calendar confirm") })
+        #expect(scenario.client.refusals.values.contains { $0.message.contains("suanpan window calendar confirm") })
         for machine in cluster.machines { machine.daysAhead = 0 }
         cluster.run(milliseconds: 1_000)
         #expect(cluster.daysAre { $0 == today...today } && cluster.blockers.isEmpty)

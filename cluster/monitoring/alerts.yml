@@ -83,7 +83,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The clock is days ahead of the log of shard {{ $labels.shard }}. Its payments wait."
-          remedy: "If the date is wrong, set the clocks. If it is right: suanpan calendar confirm --date
+          remedy: "If the date is wrong, set the clocks. If it is right: suanpan window calendar confirm --date
             YYYYMMDD<%dir%>"
           runbook: "docs/operating/runbook.md#a-clock-is-wrong"
       # ledger time is over 2 s ahead of the clock

@@ -263,7 +263,7 @@ public enum RefusalCode: UInt8, Error, Sendable, CaseIterable {
         case .notLeader, .unavailable, .shuttingDown: "no leader"
         case .overloaded: "overloaded"
         case .diskFull: "disk full"
-        case .dateNotConfirmed: "the date waits for 'suanpan calendar confirm'"
+        case .dateNotConfirmed: "the date waits for 'suanpan window calendar confirm'"
         case .tooManyConnections: "too many connections"
         default: name
         }

@@ -30,7 +30,8 @@ struct Suanpan: ParsableCommand {
                     ExchangeCommand.self, ParticipantsCommand.self,
                 ]),
             CommandGroup(
-                name: "Settlement", subcommands: [WindowCommand.self, SettleCommand.self, CalendarCommand.self]),
+                name: "Settlement and oversight",
+                subcommands: [WindowCommand.self, SettleCommand.self, OversightCommand.self]),
             CommandGroup(
                 name: "Testing",
                 subcommands: [

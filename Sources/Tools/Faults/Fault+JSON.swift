@@ -17,7 +17,7 @@ extension Fault {
         }
         let kind = try Kind(of: value, besides: [], example: Self.example)
         guard kind != .day else {
-            throw value.error("only a scenario has the fault 'day'", "type 'suanpan calendar open-next' instead")
+            throw value.error("only a scenario has the fault 'day'", "type 'suanpan window calendar open-next' instead")
         }
         let block = try value.block("the fault", keys: [kind.rawValue])
         // Nobody knows here which nodes exist, and how much traffic the links have.

@@ -42,7 +42,7 @@ extension Engine {
         return Blocker(
             .clockAheadOfLog,
             "the clock of node \(me.node) shows \(today.compactText), but the log ends on \(last.compactText)",
-            do: "if this date is wrong, set the clocks; if it is right: suanpan calendar confirm --date YYYYMMDD")
+            do: "if this date is wrong, set the clocks; if not: suanpan window calendar confirm --date YYYYMMDD")
     }
 
     /// Refuses a request that needs an entry, if the group `awaitsDate`. Returns whether it did.

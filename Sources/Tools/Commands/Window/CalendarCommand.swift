@@ -6,14 +6,14 @@ import SuanpanClient
 import Text
 import Wire
 
-/// `suanpan calendar …`: shows the open business days. An operator can keep days open longer, or open the next day
+/// Shows the open business days. An operator can keep days open longer, or open the next day
 /// early.
 struct CalendarCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "calendar", abstract: "Show and override the business days.",
         discussion: """
             Example:
-              suanpan calendar
+              suanpan window calendar
             """,
         subcommands: [CalendarShow.self, CalendarHold.self, CalendarOpenNext.self, CalendarConfirm.self],
         defaultSubcommand: CalendarShow.self)
@@ -34,7 +34,7 @@ struct CalendarCommand: ParsableCommand {
             throw LaunchError.failed(
                 "that would close \(first.compactText), which is held open, for good: at most "
                     + "\(Limits.maximumOpenDays) days are open. If it may close, "
-                    + "'suanpan calendar hold --release\(workspace.flag)' first")
+                    + "'suanpan window calendar hold --release\(workspace.flag)' first")
         }
         try await workspace.apply([.calendar(changed.overrides)])
     }
@@ -45,7 +45,7 @@ struct CalendarShow: AsyncParsableCommand {
         commandName: "show", abstract: "Show the hours, the overrides, and each shard's open days.",
         discussion: """
             Example:
-              suanpan calendar show
+              suanpan window calendar show
             """)
     @OptionGroup var location: WorkspaceOptions
     @OptionGroup var output: OutputOptions
@@ -111,8 +111,8 @@ struct CalendarHold: AsyncParsableCommand {
             A day that has closed never opens again. At most three days are open: a fourth closes the first.
 
             Examples:
-              suanpan calendar hold
-              suanpan calendar hold --release
+              suanpan window calendar hold
+              suanpan window calendar hold --release
             """)
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Let days close at their usual hours again.") var release = false
@@ -126,7 +126,7 @@ struct CalendarHold: AsyncParsableCommand {
         Terminal.out(
             release
                 ? "days close at their usual hours again"
-                : "days that are open stay open until 'suanpan calendar hold --release\(location.workspace.flag)'")
+                : "open days stay open until 'suanpan window calendar hold --release\(location.workspace.flag)'")
     }
 }
 
@@ -138,7 +138,7 @@ struct CalendarOpenNext: AsyncParsableCommand {
             Payments then continue in a shard that has closed today early.
 
             Example:
-              suanpan calendar open-next
+              suanpan window calendar open-next
             """)
     @OptionGroup var location: WorkspaceOptions
 
@@ -148,7 +148,7 @@ struct CalendarOpenNext: AsyncParsableCommand {
         }
         Terminal.out(
             "every shard opens the next day with its next entry; "
-                + "'suanpan calendar\(location.workspace.flag)' shows it")
+                + "'suanpan window calendar\(location.workspace.flag)' shows it")
     }
 }
 
@@ -159,7 +159,7 @@ struct CalendarConfirm: AsyncParsableCommand {
             The shards then close all earlier business days, for good. So check the date first.
 
             Example:
-              suanpan calendar confirm --date $(TZ=UTC-8 date +%Y%m%d)
+              suanpan window calendar confirm --date $(TZ=UTC-8 date +%Y%m%d)
             """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "Today in the calendar's zone, as YYYYMMDD. Do not take it from the nodes' clocks.")

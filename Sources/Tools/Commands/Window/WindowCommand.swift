@@ -18,7 +18,7 @@ struct WindowCommand: ParsableCommand {
             """,
         subcommands: [
             WindowList.self, WindowShow.self, WindowPositions.self, WindowCutOff.self, WindowSchedule.self,
-            StatementCommand.self, ReconcileCommand.self,
+            StatementCommand.self, ReconcileCommand.self, CalendarCommand.self,
         ], defaultSubcommand: WindowList.self)
 
     /// The examples of a command that needs a closed window.

@@ -92,7 +92,7 @@ actor GatewayLoad {
     /// New ids have the next day from now on. They stay pending until `openDay`.
     func beginNextDay() { (day, dayCount) = (day.next, 0) }
 
-    /// Does what `suanpan calendar open-next` does.
+    /// Does what `suanpan window calendar open-next` does.
     func openDay() async throws -> BusinessDay {
         try await workspace.change([.calendar(CalendarOverrides(openedThrough: day))])
         openedDay = day

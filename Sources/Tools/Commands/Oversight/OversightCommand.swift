@@ -1,0 +1,11 @@
+import ArgumentParser
+
+struct OversightCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "oversight", abstract: "Export payments, run risk rules, trace money, and block accounts.",
+        discussion: """
+            Example:
+              suanpan oversight export --once
+            """,
+        subcommands: [])
+}
