@@ -1,0 +1,43 @@
+import ClearingModel
+import FoundationEssentials
+import Glibc
+import Synchronization
+import Text
+
+/// `rates.csv`, for a process that runs while rates are added. Each look costs one system call.
+package final class RateFile: Sendable {
+    private let path: String
+    private let refused: @Sendable (String) -> Void
+    private let last = Mutex((stamp: [Int](), table: RateTable(), usedUntil: WallTime.zero))
+
+    /// There are no rates until the file exists and is valid.
+    ///
+    /// - Parameter refused: gets the reason, once, if the file is broken or has rewritten its history. The old rates
+    ///   stay in force.
+    package init(path: String, refused: @escaping @Sendable (String) -> Void = { _ in }) {
+        (self.path, self.refused) = (path, refused)
+    }
+
+    /// - Parameter time: the latest moment that the caller will ask about.
+    package func table(at time: WallTime) -> RateTable {
+        last.withLock { last in
+            var status = stat()
+            let exists = stat(path, &status) == 0
+            let stamp = [Int(status.st_ino), status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec]
+            if exists, stamp != last.stamp {
+                do {
+                    let bytes = Array(try Data(contentsOf: URL(filePath: path)))
+                    last.stamp = stamp
+                    let table = try RateTable(csv: bytes)
+                    // Without a rate, nothing was quoted.
+                    if !last.table.rates.isEmpty { try table.check(continues: last.table, usedUntil: last.usedUntil) }
+                    last.table = table
+                } catch {
+                    if last.stamp == stamp { refused("\(path): \(error)") }
+                }
+            }
+            last.usedUntil = max(last.usedUntil, time)
+            return last.table
+        }
+    }
+}
