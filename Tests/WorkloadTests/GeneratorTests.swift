@@ -142,6 +142,7 @@ struct GeneratorTests {
                 let original = paid[payment.relatedID]
                 let isByPayee = payment.id.debtor == original?.creditor && payment.id.instructing == payment.id.debtor
                 if !isByPayee || payment.amount != original?.amount { wrong += 1 }
+                if payment.creditorAccount != original?.debtorAccount { wrong += 1 }
             }
             let isValid =
                 payment.amount > 0 && payment.currency == Population.currency

@@ -31,7 +31,7 @@ package enum LoadAuthorisations: String, Codable, Sendable, CaseIterable {
 /// Draws random payments, in constant time and without allocation. As in reality, a few participants make most of them.
 ///
 /// Agreement debits and gateway payments go from a bank to the institution that sends them. QR payments go from a bank
-/// to any institution. Payouts and refunds go from the sending institution to a bank.
+/// to any institution. Payouts and refunds go from the sending institution to a bank. `Accounts` says whose money it is.
 package struct PaymentGenerator {
     package enum Step {
         case payment(identity: Int)
@@ -62,6 +62,10 @@ package struct PaymentGenerator {
     /// The currencies of the debtors. Each payment uses the currency of its debtor.
     private let institutionCurrencies: [UInt16]
     private let bankCurrencies: [UInt16]
+    /// How many `Accounts` each bank, sending institution and credited institution has.
+    private let customers: [UInt64]
+    private let ownBusinesses: [UInt64]
+    private let creditorBusinesses: [UInt64]
     private let merchantAmount = LogNormal(median: 2_500, mean: 9_000)
     private let payoutAmount = LogNormal(median: 30_000, mean: 328_000)
     /// The last payments, from which duplicates and queries are taken.
@@ -109,6 +113,9 @@ package struct PaymentGenerator {
             population.participants.map { ($0.id, $0.currency) }, uniquingKeysWith: { first, _ in first })
         institutionCurrencies = played.map { currencies[$0.0.participant] ?? Population.currency }
         bankCurrencies = population.banks.map { currencies[$0.participant] ?? Population.currency }
+        customers = Accounts.divide(Accounts.customers, among: population.banks)
+        ownBusinesses = Accounts.divide(Accounts.businesses, among: played.map(\.0))
+        creditorBusinesses = Accounts.divide(Accounts.businesses, among: population.instructing)
         choice = CreditorChoice(credits, population: population, slots: slots)
         if mix == .clearing {
             recent.reserveCapacity(Self.recentCount)
@@ -147,11 +154,15 @@ package struct PaymentGenerator {
         let bank = bankIDs[bankPosition]
         let bits = random.next()
         var debtor = bank
+        var businesses = ownBusinesses[position]
         switch kind {
         case .payout:
             debtor = institution
             instruction.creditor = bank
-        case .qrMerchantPresented, .qrConsumerPresented: instruction.creditor = creditorIDs[creditors.draw(&random)]
+        case .qrMerchantPresented, .qrConsumerPresented:
+            let acquirer = creditors.draw(&random)
+            instruction.creditor = creditorIDs[acquirer]
+            businesses = creditorBusinesses[acquirer]
         default: instruction.creditor = institution
         }
         if let choice {
@@ -166,12 +177,11 @@ package struct PaymentGenerator {
         let needsAuthorisation = kind == .payout ? authorisesPayouts : authorisesOthers
         instruction.authorisedBy = needsAuthorisation ? .debtor : .nobody
         instruction.timeoutOrReason = needsAuthorisation ? LoadAuthorisations.usualTimeout : 0
-        instruction.purpose = UInt16(truncatingIfNeeded: 5_000 + bits % 1_000)
-        instruction.debtorAccount = bits | 1
-        instruction.creditorAccount = bits &* 0x9E37_79B9_7F4A_7C15 | 1
-        instruction.merchant = kind == .payout ? 0 : bits >> 20 | 1
+        instruction.drawAccounts(
+            isPayout: kind == .payout, customers: customers[bankPosition], businesses: businesses, bits: bits)
         instruction.reference = sequence
-        instruction.agreement = kind == .agreementDebit ? EarlierAgreement.number(account: bits | 1) : 0
+        instruction.agreement =
+            kind == .agreementDebit ? EarlierAgreement.number(account: instruction.debtorAccount) : 0
         instruction.digest = (bits, bits &* 0xBF58_476D_1CE4_E5B9, ~bits, bits &* 0x94D0_49BB_1331_11EB)
         return identities[position]
     }
@@ -226,7 +236,8 @@ package struct PaymentGenerator {
         // 5% of the payments are rejected, as in a real network. With authorisation, the banks decline most of them.
         let invalid: UInt64 = authorisesOthers ? 15 : 45
         if dice == 83, authorisesOthers, instruction.kind != .payout {
-            instruction = instruction.withSigning
+            instruction.makeSigning(maximumAmount: 0, validUntil: .none)
+            instruction.agreement = 0
         } else if dice > 83, dice <= 83 + invalid {
             switch (dice - 84) * 9 / invalid {
             case 0..<5: instruction.creditor = ParticipantID(UInt32(Limits.maximumParticipants) + 1)
@@ -249,11 +260,9 @@ package struct PaymentGenerator {
     /// - Parameter identity: the certificate that has sent the payment.
     @inline(__always)
     package mutating func accepted(_ payment: Instruction, identity: Int) {
-        // Only the payee can refund. Its certificate is there if it has sent the payment itself.
-        guard mix == .clearing, payment.creditor == payment.id.instructing, refundable.count < Self.recentCount else {
-            return
-        }
-        refundable.append((payment, identity))
+        // Merchants refund through their acquirer. Its certificate is there if it has sent the payment itself.
+        guard mix == .clearing, payment.creditor == payment.id.instructing, payment.merchant != 0 else { return }
+        if refundable.count < Self.recentCount { refundable.append((payment, identity)) }
     }
 
     /// Puts the refund of a whole payment into `instruction`. Returns the identity that sends the refund, or `nil` if
@@ -269,17 +278,5 @@ package struct PaymentGenerator {
             instruction.timeoutOrReason = LoadAuthorisations.usualTimeout
         }
         return identity
-    }
-}
-
-extension Instruction {
-    /// The signing of an agreement, with this payment as the first one.
-    fileprivate var withSigning: Instruction {
-        var record = Instruction.sign(
-            id, paying: amount, currency: currency, to: creditor, maximumAmount: 0, validUntil: .none,
-            timeout: timeout)
-        record.debtorAccount = debtorAccount
-        record.digest = digest
-        return record
     }
 }
