@@ -4,7 +4,7 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
     /// Whether the file is damaged, so that another try cannot help.
     var isDamage = false
 
-    init(_ description: String, isDamage: Bool = false) {
+    package init(_ description: String, isDamage: Bool = false) {
         self.description = description
         self.isDamage = isDamage
     }
@@ -16,19 +16,19 @@ package struct ShareExceeded: Error {
 }
 
 /// A parameter or a column of a statement.
-enum Value: Sendable {
+package enum Value: Sendable {
     case integer(Int64)
     case bytes([UInt8])
 
     /// - Precondition: the number is below 2⁶³.
-    init(_ number: some BinaryInteger) { self = .integer(Int64(number)) }
+    package init(_ number: some BinaryInteger) { self = .integer(Int64(number)) }
 
-    var integer: UInt64 { if case .integer(let number) = self { UInt64(clamping: number) } else { 0 } }
-    var bytes: [UInt8] { if case .bytes(let bytes) = self { bytes } else { [] } }
+    package var integer: UInt64 { if case .integer(let number) = self { UInt64(clamping: number) } else { 0 } }
+    package var bytes: [UInt8] { if case .bytes(let bytes) = self { bytes } else { [] } }
 }
 
 /// A connection to SQLite or PostgreSQL. Its calls block, so only a `Worker` uses it.
-protocol Database: AnyObject {
+package protocol Database: AnyObject {
     /// False if the connection has ended, or its file was deleted. Then its owner opens another one.
     var isUsable: Bool { get }
 
@@ -39,9 +39,9 @@ protocol Database: AnyObject {
 
 extension Database {
     @discardableResult
-    func run(_ statement: String, _ parameters: Value...) throws -> [[Value]] { try run(statement, parameters) }
+    package func run(_ statement: String, _ parameters: Value...) throws -> [[Value]] { try run(statement, parameters) }
 
-    func transaction(_ body: () throws -> Void) throws {
+    package func transaction(_ body: () throws -> Void) throws {
         try run("BEGIN")
         do {
             try body()

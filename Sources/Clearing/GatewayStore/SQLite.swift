@@ -2,7 +2,7 @@ import CSQLite
 import Foundation
 
 /// A connection to one SQLite file with a write-ahead log.
-final class SQLite: Database {
+package final class SQLite: Database {
     /// How long another process may keep the file locked, in milliseconds.
     private static let busyTimeout: Int32 = 3_000
     private static let suffixes = ["-wal", "-shm", ""]
@@ -15,7 +15,7 @@ final class SQLite: Database {
     /// Opens the file. It makes a missing one, which only its owner can read.
     ///
     /// - Parameter setUp: idempotent statements.
-    init(path: String, setUp: [String]) throws {
+    package init(path: String, setUp: [String]) throws {
         self.path = path
         let folder = URL(filePath: path).deletingLastPathComponent()
         try Self.makeFolder(folder.path)
@@ -42,13 +42,13 @@ final class SQLite: Database {
         sqlite3_close(handle)
     }
 
-    var isUsable: Bool {
+    package var isUsable: Bool {
         var hasMoved: Int32 = 0
         sqlite3_file_control(handle, "main", SQLITE_FCNTL_HAS_MOVED, &hasMoved)
         return hasMoved == 0 && !hasFailed
     }
 
-    func run(_ text: String, _ parameters: [Value]) throws -> [[Value]] {
+    package func run(_ text: String, _ parameters: [Value]) throws -> [[Value]] {
         var statement = prepared[text]
         if statement == nil { try check(sqlite3_prepare_v2(handle, text, -1, &statement, nil)) }
         // Statements with lists come in too many lengths to keep them.

@@ -2,7 +2,7 @@ import Dispatch
 import Synchronization
 
 /// Runs blocking work on a thread of its own, one piece after the other. Only that thread touches the state.
-final class Worker<State: AnyObject>: @unchecked Sendable {
+package final class Worker<State: AnyObject>: @unchecked Sendable {
     /// A disk may hang for ever. No caller waits longer than this.
     private static var seconds: Int { 8 }
 
@@ -18,7 +18,7 @@ final class Worker<State: AnyObject>: @unchecked Sendable {
         func resume(_ result: Result<Reply, any Error>) { continuation.withLock { $0.take() }?.resume(with: result) }
     }
 
-    init(_ state: State) { self.state = state }
+    package init(_ state: State) { self.state = state }
 
     var failures: Int { failed.load(ordering: .relaxed) }
 
@@ -26,7 +26,7 @@ final class Worker<State: AnyObject>: @unchecked Sendable {
     func start(_ work: @escaping @Sendable (State) -> Void) { queue.async { work(self.state) } }
 
     /// Cancelling the task does not end the call.
-    func run<Reply: Sendable>(_ work: @escaping @Sendable (State) throws -> Reply) async throws -> Reply {
+    package func run<Reply: Sendable>(_ work: @escaping @Sendable (State) throws -> Reply) async throws -> Reply {
         var hasFailed = true
         defer { if hasFailed { failed.add(1, ordering: .relaxed) } }
         guard waiting.load(ordering: .relaxed) < 20_000 else { throw StoreError("too many calls wait for the store") }
