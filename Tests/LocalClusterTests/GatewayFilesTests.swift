@@ -28,12 +28,15 @@ struct GatewayFilesTests {
     @Test func theFileReadsAsItWasWritten() throws {
         var file = file(of: 1...3)
         (file.hosts, file.store, file.logFormat) = (["pay.example.com", "::1"], "postgresql://u:#%22@h/d?a=b", .json)
+        file.exchange = .init(participants: [ParticipantID(1), ParticipantID(3)])
+        file.exchange?.file = "/var/lib/a b.sqlite"
         for one in [file, GatewayFile()] { #expect(try GatewayFile(text: one.text, file: "g") == one) }
     }
 
     @Test(arguments: [
         ("participants: [{id: 7}, {id: 7}]", "g:2:25: participant 7 is listed twice"),
         ("participants: [{id: 7, standin: true}]", "did you mean 'standIn'?"),
+        ("participants: [{id: 7}]\nexchange: {participants: [7, 8]}", "participant 8 is listed twice, or is not the"),
         ("participants: []\nhosts: []", "there is no host"),
         ("participants: []\nhosts: ['a,URI:b']", "neither an IP address nor a host name"),
         ("participants: []\nstore: mysql://u:secret@h/d", "g:3:8: the store is no URL"),

@@ -1,4 +1,5 @@
 import ClearingModel
+import FX
 import GatewayModel
 import GatewayStore
 import ISO20022
@@ -17,6 +18,19 @@ package struct Member: Sendable {
     package init(client: SuanpanClient, standsIn: Bool) {
         self.client = client
         self.standsIn = standsIn
+    }
+}
+
+/// The FX provider of the gateways. Each gateway quotes for it, and one runs it.
+package struct ExchangeSettings: Sendable {
+    /// Members, one for each currency.
+    let participants: [ParticipantID]
+    let rates: RateFile
+    /// The path of the provider's file.
+    let file: String
+
+    package init(participants: [ParticipantID], rates: RateFile, file: String) {
+        (self.participants, self.rates, self.file) = (participants, rates, file)
     }
 }
 
@@ -43,12 +57,14 @@ package final class Gateway: Sendable {
     let uploading = Mutex<Set<ParticipantID>>([])
     /// `nil` = ISO 20022 messages are not validated.
     let schemas: Schemas?
+    /// `nil` = there is no FX provider.
+    let exchange: ExchangeSettings?
     let agentCache = AgentCache()
     private let roster: Mutex<[ParticipantID: Member]>
 
     package init(
         members: [ParticipantID: Member], reader: SuanpanClient, key: AccountKey, messages: MessageStore, inbox: Inbox,
-        schemas: Schemas? = nil, log: Logger
+        schemas: Schemas? = nil, exchange: ExchangeSettings? = nil, log: Logger
     ) {
         roster = Mutex(members)
         self.reader = reader
@@ -56,6 +72,7 @@ package final class Gateway: Sendable {
         self.messages = messages
         self.inbox = inbox
         self.schemas = schemas
+        self.exchange = exchange
         self.log = log
     }
 

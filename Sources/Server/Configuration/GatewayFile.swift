@@ -11,12 +11,24 @@ package struct GatewayFile: Hashable, Sendable {
         package init(id: ParticipantID, standsIn: Bool) { (self.id, self.standsIn) = (id, standsIn) }
     }
 
+    /// The FX provider that one of the gateways runs. The paths are absolute, or begin in the workspace.
+    package struct Exchange: Hashable, Sendable {
+        /// One for each currency. They are participants of the gateway too.
+        package var participants: [ParticipantID]
+        package var rates = "rates.csv"
+        /// The provider's exchanges. It is no cache, so no gateway makes it.
+        package var file = "gateway/exchanges.sqlite"
+
+        package init(participants: [ParticipantID]) { self.participants = participants }
+    }
+
     /// The DNS names and IP addresses in the server certificate. Never empty.
     package var hosts = ["localhost", "127.0.0.1"]
     /// The URL of PostgreSQL, which may have a password; `nil` = SQLite.
     package var store: String?
     package var logFormat = LogFormat.text
     package var participants: [Participant] = []
+    package var exchange: Exchange?
 
     package init() {}
 
@@ -27,7 +39,7 @@ package struct GatewayFile: Hashable, Sendable {
     package init(text: String, file: String) throws(ConfigurationError) {
         let top = try YAMLValue.top(
             text, file: file, "the gateway file", required: ["participants"],
-            optional: ["hosts", "store", "logFormat"], example: "version: 1\nparticipants: [{id: 3001}]")
+            optional: ["hosts", "store", "logFormat", "exchange"], example: "version: 1\nparticipants: [{id: 3001}]")
         if let value = top["hosts"] {
             hosts = try value.list("hosts").map(TopologyFile.address)
             if hosts.isEmpty { throw value.error("there is no host", "name one, as in [localhost]") }
@@ -44,6 +56,20 @@ package struct GatewayFile: Hashable, Sendable {
             guard known.insert(id).inserted else { throw item.error("participant \(id) is listed twice", "keep one") }
             participants.append(Participant(id: id, standsIn: try block["standIn"]?.flag("standIn") ?? false))
         }
+        if let block = try top["exchange"]?.block("the exchange", keys: ["participants", "rates", "file"]) {
+            var exchange = Exchange(participants: [])
+            for item in try block.required("participants").list("participants") {
+                let id = ParticipantID(try item.number("a participant", in: 1...UInt32.max))
+                guard known.remove(id) != nil else {
+                    throw item.error(
+                        "participant \(id) is listed twice, or is not the gateway's", "list it once in each")
+                }
+                exchange.participants.append(id)
+            }
+            exchange.rates = try block["rates"]?.text("rates") ?? exchange.rates
+            exchange.file = try block["file"]?.text("file") ?? exchange.file
+            self.exchange = exchange
+        }
     }
 
     package static let storeForm = "postgresql://USER@HOST/DATABASE"
@@ -52,6 +78,9 @@ package struct GatewayFile: Hashable, Sendable {
 
     package var text: String {
         let lines = participants.map { "\n  - {id: \($0.id), standIn: \($0.standsIn)}" }
+        let provider = exchange.map {
+            "exchange: {participants: \($0.participants), rates: \(JSON.text($0.rates)), file: \(JSON.text($0.file))}\n"
+        }
         return """
             # The gateways of this cluster. 'suanpan gateway add' rewrites this file.
             version: 1
@@ -59,7 +88,7 @@ package struct GatewayFile: Hashable, Sendable {
             hosts: \(JSON.text(hosts))
             \(store.map { "store: \(JSON.text($0))" } ?? "# store: \(Self.storeForm)")
             logFormat: \(logFormat.rawValue)
-            participants:\(lines.isEmpty ? " []" : lines.joined())
+            \(provider ?? "")participants:\(lines.isEmpty ? " []" : lines.joined())
 
             """
     }

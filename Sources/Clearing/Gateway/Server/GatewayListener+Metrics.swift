@@ -69,6 +69,9 @@ package enum GatewayEvent: String, CaseIterable {
     case checkPassed = "gateway_check_passed"
     case jobFailed = "gateway_job_failed"
     case statementDiffers = "gateway_statement_differs"
+    case ratesKept = "gateway_rates_kept"
+    case providerStarted = "gateway_provider_started"
+    case providerFailed = "gateway_provider_failed"
 
     package var definition: (level: Logger.Level, message: String) {
         switch self {
@@ -82,6 +85,9 @@ package enum GatewayEvent: String, CaseIterable {
         case .checkPassed: (.info, "a check of the gateway passes again")
         case .jobFailed: (.warning, "a background job of the gateway has failed, and starts again")
         case .statementDiffers: (.error, "the inbox differs from a closed report: delete it, and run the audit")
+        case .ratesKept: (.warning, "the gateway cannot use the changed file of rates, and keeps its rates")
+        case .providerStarted: (.info, "this gateway runs the FX provider")
+        case .providerFailed: (.error, "this gateway cannot run the FX provider, and keeps trying")
         }
     }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandSupport
 import Configuration
+import FX
 import Gateway
 import GatewayStore
 import Glibc
@@ -80,11 +81,15 @@ struct GatewayRun: AsyncParsableCommand {
         let lock = try await GatewayLock(workspace, number: number)
         let ports = try ports(in: workspace)
         let (location, inbox) = (store ?? file.store ?? workspace.messageDirectory, workspace.inbox(ofGateway: number))
+        let exchange = file.exchange.map {
+            let rates = RateFile(path: workspace.path($0.rates)) { log.write(.ratesKept, ["error": "\($0)"]) }
+            return ExchangeSettings(participants: $0.participants, rates: rates, file: workspace.path($0.file))
+        }
         let gateway = try await onThread {
             Gateway(
                 members: members, reader: reader, key: try workspace.accountKey(),
                 messages: try MessageStore(location: location), inbox: try Inbox(path: inbox, topology: topology),
-                schemas: try schemas.map(Schemas.init(folder:)), log: log)
+                schemas: try schemas.map(Schemas.init(folder:)), exchange: exchange, log: log)
         }
         let server = GatewayServer(
             gateway: gateway, host: host, port: ports.https, adminPort: ports.admin,

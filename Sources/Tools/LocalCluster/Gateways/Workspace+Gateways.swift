@@ -12,6 +12,9 @@ extension Workspace {
     package var messageDirectory: String { "\(gatewayDirectory)/messages" }
     package func inbox(ofGateway number: Int) -> String { "\(gatewayDirectory)/inbox-\(number).sqlite" }
 
+    /// Where a path of `gateway.yaml` leads.
+    package func path(_ path: String) -> String { path.hasPrefix("/") ? path : "\(root)/\(path)" }
+
     /// It has no participants if the file is missing.
     package func gatewayFile() throws(LaunchError) -> GatewayFile {
         guard FileStore.exists(gatewayPath) else { return GatewayFile() }
