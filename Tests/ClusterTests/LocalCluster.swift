@@ -116,7 +116,7 @@ final class LocalCluster {
     /// A running cluster, every shard with a leader and every participant known.
     ///
     /// - Parameter banksAuthorise: whether it has simulated banks, and larger payments need their authorisation.
-    /// - Parameter gateways: how many it has. With any, it also has the banks 3001 and 3002.
+    /// - Parameter gateways: how many it has. With any, it also has the participants 3001 to 3006.
     static func up(
         nodes: Int = 3, shards: Int = 4, diskMegabytes: Int? = nil, ownNetwork: Bool = false,
         banksAuthorise: Bool = false, gateways: Int = 0,

@@ -9,7 +9,8 @@ import Text
     private static let header = RateTable.columns.joined(separator: ",") + "\n"
     private static let nine = "2026-11-23T09:00:00Z,EUR,CNY,100,775,300,200.00,5000.00\n"
     private static let ten = "2026-11-23T10:00:00Z,EUR,CNY,100,800,300,200.00,5000.00\n"
-    private let (eur, cny): (UInt16, UInt16) = (978, 156)
+    private let eur: UInt16 = 978
+    private let cny: UInt16 = 156
 
     private func table(_ lines: String) throws(FileError) -> RateTable {
         try RateTable(csv: Array((Self.header + lines).utf8))

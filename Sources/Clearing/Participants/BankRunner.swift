@@ -61,6 +61,6 @@ package enum BankRunner {
 
 extension [Participant] {
     /// The participants that simulated banks may play. An FX provider that approves a source leg must also pay the
-    /// payee, so 'suanpan simulate fx-provider' plays it.
-    package var banks: [ParticipantID] { filter { $0.kind != .fxProvider }.map(\.id) }
+    /// payee, and only its card link responds for a card network.
+    package var banks: [ParticipantID] { filter { $0.kind != .fxProvider && $0.kind != .crossBorderGateway }.map(\.id) }
 }

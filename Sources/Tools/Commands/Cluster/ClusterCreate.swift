@@ -48,7 +48,7 @@ struct NewClusterOptions: ParsableArguments {
     @Option(help: "Replicas of each shard, an odd number (default 3).") var replicas: Int?
     @Option(help: "Cities x data centres in each, as in 3x2 (default: by the number of nodes).") var sites: String?
     @Option(help: "Generated participants (default 3000; 0 for an empty directory).") var participants: Int?
-    @Option(in: 0...8, help: "HTTPS gateways (default 1). They get two more banks, usually 3001 and 3002.")
+    @Option(in: 0...8, help: "HTTPS gateways (default 1). They bring six more participants, usually 3001 to 3006.")
     var gateways: Int?
     @Option(help: "Closed business days whose payments are kept, 1 to 30 (default 2).") var retainedDays: Int?
     @Option(help: "A topology file instead of these numbers.", completion: .file(extensions: ["yaml"]))

@@ -78,9 +78,10 @@ extension SupervisorClient {
         changes += population.permissions.map { .permission($0) }
         changes += population.profiles.map { .profile($0) }
         changes += Population.merchants.map { .merchant($0) }
-        if try workspace.gatewayBanks() != nil {
+        if try state.foreign != nil || workspace.gatewayBanks() != nil {
             let banks = Population.gatewayBanks(beside: state.participants, caps: caps)
             changes += banks.participants.map { .participant($0) } + banks.profiles.map { .profile($0) }
+            changes += state.foreign?.changes(gatewayBanks: banks.participants.map(\.id), caps: caps) ?? []
         }
         let version = try await workspace.change(changes)
         try await awaitStatus("directory version \(version) on every shard", timeout) { status in

@@ -61,6 +61,8 @@ package struct ClusterState: Codable, Hashable, Sendable {
     var isImported = false
     /// Whether simulated banks run beside the nodes.
     package var hasBanks = false
+    /// `nil` = the cluster was created without gateways, or without generated participants.
+    package var foreign: ForeignParticipants?
     /// The next step of a rotation of the certificate authority; `nil` = none is under way.
     var newAuthority: AuthorityStep?
     /// An older file lacks this key.

@@ -37,11 +37,12 @@ package struct NewCluster: Sendable {
         population = participants == 0 ? nil : Population.generate(count: participants)
     }
 
-    /// The first participants of the gateways. There are none if the directory is empty, or has no room for them.
+    /// The first participants of the gateways. There are none if the directory is empty, or has no room for them and
+    /// the foreign participants.
     func gatewayBanks(in topology: ClusterTopology) -> [ParticipantID] {
         guard let count = population?.participants.count else { return [] }
         let banks = Population.gatewayBanks(beside: count).participants.map(\.id)
-        let all = count + banks.count
+        let all = count + banks.count + ForeignParticipants(after: banks[1]).ids.count
         return all <= Limits.maximumParticipants && (try? topology.check(participants: all)) != nil ? banks : []
     }
 

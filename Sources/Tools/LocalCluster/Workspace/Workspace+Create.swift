@@ -27,7 +27,7 @@ extension Workspace {
         // `purge` would remove these, whoever has made them.
         let others = [
             "certificates", "topology.yaml", "central-bank.json", "agreements.csv", "codes", "logs", "gateway",
-            "gateway.yaml",
+            "gateway.yaml", "rates.csv",
         ]
         if let rest = names.first(where: { $0.hasPrefix("node-") || others.contains($0) }) {
             throw .configuration(
@@ -49,7 +49,7 @@ extension Workspace {
         guard !hasCluster, FileStore.exists(unfinishedFile) else { return false }
         for name in FileStore.names(root) ?? []
         where name.hasPrefix("node-") || name.hasPrefix("topology.yaml") || name.hasPrefix("gateway.yaml")
-            || name == "certificates"
+            || name.hasPrefix("rates.csv") || name == "certificates"
         {
             try FileStore.removeAll("\(root)/\(name)")
         }
@@ -77,6 +77,8 @@ extension Workspace {
             participants: new.population?.participants.count ?? 0)
         state.hasBanks = new.banksAuthorise
         state.gateways = PortBlock(base: new.base ?? base, nodes: nodes.count).gateways(new.gateways)
+        let gatewayBanks = new.gateways > 0 ? new.gatewayBanks(in: topology) : []
+        state.foreign = gatewayBanks.last.map(ForeignParticipants.init)
         try FileStore.replace(unfinishedFile, with: JSON.text(state), mode: 0o600)
         let participants = new.population?.certified ?? []
         progress("issuing certificates for every node and \(participants.count) participants")
@@ -84,7 +86,12 @@ extension Workspace {
         if new.gateways > 0 {
             var file = GatewayFile()
             file.logFormat = new.logFormat
-            try write(file, adding: new.gatewayBanks(in: topology), standsIn: true, cluster: topology.cluster)
+            if let foreign = state.foreign {
+                for id in foreign.ids { try certificates.issue(participant: id, cluster: topology.cluster) }
+                try FileStore.replace(ratesFile, with: ForeignParticipants.rates.csv)
+            }
+            let members = gatewayBanks + [state.foreign?.wallet].compactMap { $0 }
+            try write(file, adding: members, standsIn: true, cluster: topology.cluster)
         }
         try FileStore.replace(topologyFile, with: TopologyFile.text(topology))
         for node in topology.nodes {
@@ -130,7 +137,7 @@ extension Workspace {
     private func removeFiles() throws(LaunchError) {
         let paths = [
             certificates.directory, topologyFile, logDirectory, centralBankFile, targetFile, agreementFile,
-            codeDirectory, settlementRefusalFile, centralBankRevisionFile, gatewayPath, gatewayDirectory,
+            codeDirectory, settlementRefusalFile, centralBankRevisionFile, gatewayPath, gatewayDirectory, ratesFile,
         ]
         for path in try state().nodes.map({ nodeDirectory($0.nodeID) }) + paths { try FileStore.removeAll(path) }
         // What killed commands have half written.
