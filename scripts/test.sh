@@ -4,13 +4,14 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh xmllint:libxml2-utils zbarimg:zbar-tools python3:python3
+scripts/duckdb.sh
 unset SUANPAN_MUTATIONS
 printf '\n%(%T)T  %s\n' -1 "Building everything, about 17 minutes the first time; then the tests, about two."
 test=(swift test --configuration release --disable-testable-imports --disable-xctest)
 # Tests with sockets have timeouts. Among the others, their tasks would wait for a thread for a minute.
 sockets='ConsoleTests|LocalClusterTests|NodeTests|WorkloadTests'
 # These block no thread, and a server ends their connections after ten seconds.
-servers='GatewayStoreTests|GatewayTests|HTTPTests'
+servers='GatewayStoreTests|GatewayTests|HTTPTests|OversightTests'
 "${test[@]}" --skip "^(ClusterTests|SimulationTests|$sockets|$servers)\."
 "${test[@]}" --skip-build --filter "^($sockets)\."
 exec "${test[@]}" --skip-build --filter "^($servers)\."

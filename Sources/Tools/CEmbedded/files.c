@@ -35,6 +35,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/monitoring/grafana.json"
     NEXT("monitoring/prometheus.yml")
 #embed "../../../cluster/monitoring/prometheus.yml"
+    NEXT("oversight/views/duckdb.sql")
+#embed "../../../cluster/oversight/views/duckdb.sql"
     NEXT("scenarios/all-nodes-killed.yaml")
 #embed "../../../cluster/scenarios/all-nodes-killed.yaml"
     NEXT("scenarios/asymmetric-partition.yaml")

@@ -6,6 +6,7 @@ import Configuration
 import Glibc
 import LocalCluster
 import Node
+import Oversight
 import Settlement
 import SuanpanClient
 import TLS
@@ -80,6 +81,8 @@ package enum Program {
         case let error as LaunchError: code = error.exitCode
         case ClientError.outcomeUnknown(.cancelled): return report(LaunchError.interrupted)
         case is ConfigurationError, ClientError.misconfigured: code = ExitStatus.configuration
+        case OversightError.noDuckDB: code = ExitStatus.configuration
+        case is OversightError: code = ExitStatus.failed
         case is FlagError: code = ExitStatus.usage
         case is LoadError, is ClientError, is SettlementError, is DirectoryFile.ImportError, is CodeError, is NotPaid:
             code = ExitStatus.failed

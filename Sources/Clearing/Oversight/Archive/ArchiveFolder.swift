@@ -1,0 +1,115 @@
+import FoundationEssentials
+import Glibc
+import SystemPackage
+import Text
+
+/// The files of an archive, by their paths from its folder. docs/reference/archive.md describes them.
+struct ArchiveFolder: Sendable {
+    /// Absolute.
+    let path: String
+
+    init(_ path: String) {
+        self.path =
+            FilePath(FileManager.default.currentDirectoryPath).pushing(FilePath(path)).lexicallyNormalized().string
+    }
+
+    static func parts(_ window: UInt32) -> String { "payments/window=\(window)" }
+    static func tables(_ window: UInt32) -> String { "windows/window=\(window)" }
+    static func manifest(_ window: UInt32) -> String { "\(tables(window))/manifest.json" }
+
+    subscript(name: String) -> String { "\(path)/\(name)" }
+
+    /// Sorted; empty if there is no such folder.
+    func names(in folder: String) throws -> [String] {
+        status(folder) == nil ? [] : try FileManager.default.contentsOfDirectory(atPath: self[folder]).sorted()
+    }
+
+    /// The numbers of the folders `window=N` in a folder.
+    func windows(in folder: String) throws -> [UInt32] {
+        try names(in: folder).compactMap { UInt32($0.trimmingPrefix("window=")) }.sorted()
+    }
+
+    /// `nil` = there is no such file. Unlike the modification time, no program can set the time of the last change.
+    func status(_ name: String) -> (bytes: Int, changed: Duration)? {
+        var status = stat()
+        guard stat(self[name], &status) == 0 else { return nil }
+        return (status.st_size, .seconds(status.st_ctim.tv_sec) + .nanoseconds(status.st_ctim.tv_nsec))
+    }
+
+    func read(_ name: String) throws -> [UInt8] {
+        try with(name, "read", .readOnly) { file in
+            try [UInt8](unsafeUninitializedCapacity: status(name)?.bytes ?? 0) { bytes, count in
+                while case let more = try file.read(
+                    into: .init(rebasing: UnsafeMutableRawBufferPointer(bytes)[count...])),
+                    more > 0
+                {
+                    count += more
+                }
+            }
+        }
+    }
+
+    /// `nil` = there is no such file.
+    func load<Value: Decodable>(_ type: Value.Type, from name: String) throws -> Value? {
+        guard status(name) != nil else { return nil }
+        if let value = try? JSON.decode(type, from: try read(name)) { return value }
+        throw OversightError.invalid("\(self[name]) is unreadable or damaged: restore it from a backup")
+    }
+
+    func write(_ bytes: [UInt8], to name: String) throws {
+        try with(name, "write", .writeOnly, [.create, .truncate]) { _ = try $0.writeAll(bytes) }
+    }
+
+    /// Replaces a file atomically and durably.
+    func store(_ value: some Encodable, as name: String) throws {
+        try write(JSON.bytes(value) + [UInt8(ascii: "\n")], to: "\(name).new")
+        try publish([("\(name).new", name)])
+    }
+
+    /// Syncs files, renames them, and syncs the folders that have changed.
+    func publish(_ files: [(from: String, to: String)]) throws {
+        var changed: Set<String> = []
+        for (old, new) in files {
+            let folder = FilePath(new).removingLastComponent()
+            if status(folder.string) == nil { changed.formUnion(["", folder.removingLastComponent().string]) }
+            changed.insert(folder.string)
+            try makeFolder(folder.string)
+            try sync(old)
+            guard rename(self[old], self[new]) == 0 else { throw failure("rename", old, errno) }
+        }
+        for folder in changed { try sync(folder) }
+    }
+
+    func makeFolder(_ name: String) throws {
+        var folder = FilePath("/")
+        for component in FilePath(self[name]).components {
+            folder.append(component)
+            guard mkdir(folder.string, 0o777) == 0 || errno == EEXIST else { throw failure("create", name, errno) }
+        }
+    }
+
+    func remove(_ name: String) throws {
+        if status(name) != nil { try FileManager.default.removeItem(atPath: self[name]) }
+    }
+
+    func sync(_ name: String) throws {
+        try with(name, "sync", .readOnly) { if fsync($0.rawValue) != 0 { throw Errno(rawValue: errno) } }
+    }
+
+    private func with<Result>(
+        _ name: String, _ action: String, _ mode: FileDescriptor.AccessMode,
+        _ options: FileDescriptor.OpenOptions = [], _ body: (FileDescriptor) throws -> Result
+    ) throws -> Result {
+        do {
+            let file = try FileDescriptor.open(
+                self[name], mode, options: options.union(.closeOnExec), permissions: .init(rawValue: 0o666))
+            return try file.closeAfter { try body(file) }
+        } catch let error as Errno {
+            throw failure(action, name, error.rawValue)
+        }
+    }
+
+    func failure(_ action: String, _ name: String, _ code: Int32) -> OversightError {
+        .file(path: self[name], action: action, code: code)
+    }
+}

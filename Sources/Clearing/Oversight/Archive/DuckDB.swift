@@ -1,0 +1,80 @@
+import FoundationEssentials
+import Glibc
+import Subprocess
+import SystemPackage
+
+package enum OversightError: Error, Hashable, Sendable, CustomStringConvertible {
+    case noDuckDB
+    /// DuckDB has refused a statement, or has failed. The text is its own.
+    case duckDB(String)
+    case noArchive(folder: String)
+    case file(path: String, action: String, code: Int32)
+    /// The text says what is wrong, and what to do.
+    case invalid(String)
+
+    package var description: String {
+        switch self {
+        case .noDuckDB:
+            "no 'duckdb' on the PATH: run scripts/duckdb.sh in the source tree, or 'pip install duckdb-cli'"
+        case .duckDB(let message): "DuckDB: \(message)"
+        case .noArchive(let folder): "no archive in \(folder): run 'suanpan oversight export --once', or give --archive"
+        case .file(let path, let action, let code): "cannot \(action) \(path): \(String(cString: strerror(code)))"
+        case .invalid(let message): message
+        }
+    }
+}
+
+/// DuckDB's command-line program. Each call starts one child process, which takes about 50 ms.
+package struct DuckDB: Sendable {
+    package let path: String
+    /// The user's own settings must not change what a program reads.
+    static let plain = ["-no-init", "-batch", "-bail"]
+
+    /// Looks on the PATH, and then for `duckdb/duckdb` in the `.build` folder that has this executable.
+    package init(searchPath: String? = ProcessInfo.processInfo.environment["PATH"]) throws {
+        var folders = (searchPath ?? "").split(separator: ":").map(String.init)
+        if let own = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe"),
+            let build = own.ranges(of: "/.build/").last
+        {
+            folders.append(own[..<build.upperBound] + "duckdb")
+        }
+        guard let found = folders.map({ "\($0)/duckdb" }).first(where: Self.isProgram) else {
+            throw OversightError.noDuckDB
+        }
+        path = found
+    }
+
+    private static func isProgram(_ path: String) -> Bool { access(path, X_OK) == 0 && access(path + "/", F_OK) != 0 }
+
+    /// A string literal of SQL.
+    package static func literal(_ text: String) -> String { "'" + text.replacing("'", with: "''") + "'" }
+
+    /// Runs a script, and returns its output. The script may read and write any file.
+    ///
+    /// - Parameter format: DuckDB's flag for it, such as `-json` or `-csv`.
+    package func run(_ script: String, format: String = "-csv") async throws -> [UInt8] {
+        var output: [UInt8] = []
+        try await run([format], input: [Array(script.utf8)]) { output += $0 }
+        return output
+    }
+
+    /// Passes the output to `receive` as it comes. DuckDB must take all input before it writes much.
+    func run(_ arguments: [String], input: [[UInt8]], receive: ([UInt8]) throws -> Void) async throws {
+        var options = PlatformOptions()
+        // Ctrl-C reaches only the parent, which may want the child to finish.
+        options.processGroupID = 0
+        let result = try await Subprocess.run(
+            .path(FilePath(path)), arguments: Arguments(Self.plain + arguments), platformOptions: options,
+            input: .inputWriter, output: .sequence, error: .string(limit: 1 << 20)
+        ) { process in
+            // A write fails if DuckDB has ended early. Then its status and message say why.
+            for chunk in input { guard (try? await process.standardInputWriter.write(chunk)) != nil else { break } }
+            try await process.standardInputWriter.finish()
+            for try await buffer in process.standardOutput { try receive(buffer.withUnsafeBytes { Array($0) }) }
+        }
+        try Task.checkCancellation()
+        guard !result.terminationStatus.isSuccess else { return }
+        let message = result.standardError.split(separator: "\n").joined(separator: "\n")
+        throw OversightError.duckDB(message.isEmpty ? "\(path) has ended: \(result.terminationStatus)" : message)
+    }
+}

@@ -1,0 +1,66 @@
+import ClearingModel
+import FoundationEssentials
+import Glibc
+import TLS
+import Text
+
+/// The files of a complete window. It is written last, so a window is complete exactly if it has one.
+struct Manifest: Codable {
+    struct File: Codable {
+        /// From the archive's folder.
+        var path: String
+        var bytes: Int
+        var sha256: String
+
+        init(_ path: String, in folder: ArchiveFolder) throws {
+            let content = try folder.read(path)
+            (self.path, bytes, sha256) = (path, content.count, Digest(of: content).description)
+        }
+    }
+
+    var window: UInt32
+    /// The number of rows in the parts.
+    var outcomes: Int
+    var files: [File]
+
+    /// What is wrong with the first file that is not as it was written; `nil` = nothing.
+    ///
+    /// - Parameter hashesAll: otherwise only files are hashed that were touched after the manifest.
+    func damage(in folder: ArchiveFolder, hashesAll: Bool) -> String? {
+        let written = folder.status(ArchiveFolder.manifest(window))?.changed ?? .zero
+        for file in files {
+            guard let status = folder.status(file.path) else { return "\(file.path) is missing" }
+            guard hashesAll || status.changed >= written || status.bytes != file.bytes else { continue }
+            if (try? File(file.path, in: folder))?.sha256 != file.sha256 { return "\(file.path) has another SHA-256" }
+        }
+        return nil
+    }
+}
+
+/// Windows of which the archive lacks something.
+package struct Gap: Codable, Hashable, Sendable, CustomStringConvertible {
+    package var first: UInt32
+    package var last: UInt32
+    package var reason: String
+
+    package var description: String { (first == last ? "window \(first)" : "windows \(first)–\(last)") + ": \(reason)" }
+}
+
+extension [Gap] {
+    /// Joins neighbours with the same reason, and adds nothing twice.
+    mutating func add(_ window: UInt32, _ reason: String) {
+        if let known = lastIndex(where: { $0.reason == reason && ($0.first...$0.last + 1).contains(window) }) {
+            self[known].last = Swift.max(self[known].last, window)
+        } else {
+            append(Gap(first: window, last: window, reason: reason))
+        }
+    }
+}
+
+/// How far the export has come: the file `cursor`.
+struct ExportProgress: Codable {
+    /// The text of a `FeedCursor`. All outcomes before it are in parts.
+    var cursor: String
+    /// Each window up to this one has a manifest or a gap.
+    var checked: UInt32 = 0
+}
