@@ -73,17 +73,16 @@ extension Instruction {
         } else if isPayout {
             other = Accounts.token(.employer, at: institution, rank: rank)
         } else {
-            other = setMerchant(.merchant, rank: rank)
+            other = Accounts.token(.merchant, at: institution, rank: rank)
+            setMerchant(account: other)
         }
         (debtorAccount, creditorAccount) = isPayout ? (other, customer) : (customer, other)
     }
 
-    /// Names one of the creditor's merchants, and returns its account. The directory does not list these merchants.
+    /// Names the merchant that has this account. The directory does not list these merchants.
     @inline(__always)
-    mutating func setMerchant(_ holder: Accounts.Holder, rank: UInt64) -> UInt64 {
-        let account = Accounts.token(holder, at: creditor, rank: rank)
+    mutating func setMerchant(account: UInt64) {
         merchant = account >> 16 | 1
         purpose = UInt16(truncatingIfNeeded: 5_000 + merchant % 1_000)
-        return account
     }
 }

@@ -74,12 +74,14 @@ extension LoadEngine {
             // A line with the act `payment` repeats the reply: there was no authorisation, or the payment was rejected.
             for line in part.lines where line.payment.act != .payment {
                 if line.payment.act == .accept || line.payment.act == .reject { bankResponses += 1 }
+                // The planter repeats its own payments.
+                let isPlanted = planter?.awaits(line.payment.id) == true
                 var isOwn = false
                 while let intended = openPayments.end(line.payment.id) {
                     ended(line.payment.id, .decided(line.decision), part.shard, intended: intended, elapsed)
                     isOwn = true
                 }
-                guard isOwn, let outcome = line.decision.outcome else { continue }
+                guard isOwn, !isPlanted, let outcome = line.decision.outcome else { continue }
                 if outcome == .accepted { generator.accepted(line.payment, identity: identity) }
                 payers?.ended(line.payment, outcome, identity: identity, at: elapsed)
             }
@@ -104,6 +106,7 @@ extension LoadEngine {
         outstanding -= 1
         statistics.ended(id, result, intended: intended, elapsed: elapsed)
         acceptances?.ended(result)
+        planter?.ended(id, result.finalOutcome)
         if let kept {
             kept.append(id, result)
         } else if let journal {
@@ -114,6 +117,10 @@ extension LoadEngine {
 }
 
 extension RecordResult {
+    fileprivate var finalOutcome: Outcome? {
+        if case .decided(let decision) = self { decision.outcome } else { nil }
+    }
+
     /// Whether the payment waits for its bank.
     fileprivate var isReserved: Bool {
         guard case .decided(let decision) = self else { return false }

@@ -42,6 +42,7 @@ extension LoadEngine {
         report(now)
         var result = statistics.result(now: now, open: outstanding)
         result.payers = payers?.figures
+        result.key = planter?.key
         result.errors = driver.errors
         result.refusal = driver.refusal
         end(.success(result))

@@ -32,6 +32,8 @@ final class LoadEngine: ClientDriverOwner {
     var openPayments = OpenPayments()
     /// `nil` = nobody resumes a failed payment.
     var payers: Payers?
+    var planter: Planter?
+    private var visitors: Visitors?
     /// How many authorisation responses the load was notified of since the last report.
     var bankResponses = 0
     /// The subscriptions that have delivered nothing yet.
@@ -71,9 +73,10 @@ final class LoadEngine: ClientDriverOwner {
         // sequences of its own. Loads that start at different times never use the same ids. The highest bit stays 0.
         let midnight = calendar.start(of: today)
         let first = (wall.milliseconds - midnight.milliseconds) << 20
+        let senders = configuration.identities.map(\.participants)
         guard
             let generator = PaymentGenerator(
-                population: configuration.population, identities: configuration.identities.map(\.participants),
+                population: configuration.population, identities: senders,
                 mix: configuration.mix, credits: configuration.credits, slots: configuration.topology.slots,
                 authorisations: configuration.authorisations,
                 seed: configuration.seed, day: configuration.day(at: wall), sequence: first)
@@ -89,6 +92,14 @@ final class LoadEngine: ClientDriverOwner {
         self.generator = generator
         banksAuthorise = generator.banksAuthorise
         payers = generator.banksAuthorise ? configuration.payers.map { Payers($0, seed: configuration.seed) } : nil
+        if configuration.plants {
+            planter = try Planter(
+                population: configuration.population, senders: senders.flatMap { $0 },
+                seconds: configuration.plan.totalSeconds, seed: configuration.seed)
+        }
+        if configuration.mix == .clearing, configuration.credits == .mixed, generator.banksAuthorise {
+            visitors = Visitors(configuration.abroad, identities: senders, seed: configuration.seed)
+        }
         self.finished = finished
         schedule = LoadSchedule(plan: configuration.plan)
         let shards = configuration.topology.placements.count
@@ -138,14 +149,23 @@ final class LoadEngine: ClientDriverOwner {
             // With a rate, payments leave once a millisecond, so that many of them share one write. Without a rate, new
             // payments leave as soon as replies arrive.
             if isTick || isBehind || schedule.isUnlimited { produce(now) }
-            if isTick { resumePurchases(now) }
+            guard isTick else { return }
+            resumePurchases(now)
+            payFromAbroad(now)
+            plant(now)
         case .draining(let since):
             let seconds = Int(configuration.timeoutSeconds.rounded(.up))
+            // Attempts that have begun may end after the plan.
+            let isPlanting = !statistics.interrupted && planter?.hasMore == true
+            if isPlanting {
+                plant(now)
+                sendLanes(now, all: true)
+            }
             let open = outstanding + queriesInFlight
             reportWait(
                 "waiting up to \(seconds) s for \(open) more outcomes; Ctrl-C ends the wait", ifLonger: since, now)
             if now >= nextReport { report(now) }
-            if open == 0 || stopIfRequested(now) { finish(now) }
+            if open == 0 && !isPlanting || stopIfRequested(now) { finish(now) }
         case .ended: break
         }
     }
@@ -223,6 +243,22 @@ final class LoadEngine: ClientDriverOwner {
             pay(generator.instruction, identity: identity, intended, elapsed, now)
         // The rate counts payments. Queries come on top of it.
         case .query(let id, let identity): query(id, identity: identity, now)
+        }
+    }
+
+    private func payFromAbroad(_ now: MonotonicTime) {
+        let elapsed = (now - start).nanoseconds
+        guard case .running = phase,
+            let next = visitors?.next(offered: statistics.counts.offered, at: elapsed, from: &generator)
+        else { return }
+        schedule.taken()
+        pay(next.payment, identity: next.identity, elapsed, elapsed, now)
+    }
+
+    private func plant(_ now: MonotonicTime) {
+        let elapsed = (now - start).nanoseconds
+        while !statistics.interrupted, let next = planter?.next(at: elapsed, from: &generator) {
+            pay(next.payment, identity: next.identity, elapsed, elapsed, now)
         }
     }
 

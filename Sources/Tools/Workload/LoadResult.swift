@@ -44,6 +44,8 @@ package struct LoadResult: Codable, Hashable, Sendable {
     /// The payments that make up `unknown`, without those that were open when somebody ended the wait for replies.
     /// They may be millions, so the JSON does not have them.
     package var unanswered: [TransactionID] = []
+    /// `nil` = the load has planted nothing. The JSON does not have it.
+    package var key: PlantedKey?
     /// Problems with connections, as text.
     package var errors: [String] = []
     /// Why connections with one of the certificates were refused at the end. `nil` = none was.

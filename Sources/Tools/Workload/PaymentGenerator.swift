@@ -8,8 +8,8 @@ package enum LoadMix: String, Codable, Sendable, CaseIterable {
     /// payments that are sent twice, and status queries. 95% of the payments are accepted. Banks
     /// reject most of the others. Only payouts and refunds need no authorisation by the debtor's bank.
     ///
-    /// `LoadConfiguration.payers` adds the purchases that are resumed after a failure. Payments from abroad are gateway
-    /// payments here, because a generated cluster has one currency.
+    /// `LoadConfiguration.payers` adds the purchases that are resumed after a failure. `LoadConfiguration.abroad` adds
+    /// the payments of visitors.
     case clearing
 }
 
@@ -174,23 +174,45 @@ package struct PaymentGenerator {
         instruction.amount = kind == .payout ? payoutAmount.amount(normal: gauss) : merchantAmount.amount(normal: gauss)
         instruction.currency = kind == .payout ? institutionCurrencies[position] : bankCurrencies[bankPosition]
         instruction.kindCode = kind.rawValue
-        let needsAuthorisation = kind == .payout ? authorisesPayouts : authorisesOthers
-        instruction.authorisedBy = needsAuthorisation ? .debtor : .nobody
-        instruction.timeoutOrReason = needsAuthorisation ? LoadAuthorisations.usualTimeout : 0
         instruction.drawAccounts(
             isPayout: kind == .payout, customers: customers[bankPosition], businesses: businesses, bits: bits)
-        instruction.reference = sequence
         instruction.agreement =
             kind == .agreementDebit ? EarlierAgreement.number(account: instruction.debtorAccount) : 0
-        instruction.digest = (bits, bits &* 0xBF58_476D_1CE4_E5B9, ~bits, bits &* 0x94D0_49BB_1331_11EB)
+        instruction.complete(
+            authorised: kind == .payout ? authorisesPayouts : authorisesOthers, reference: sequence, bits: bits)
         return identities[position]
     }
 
     @inline(__always)
-    private mutating func newID(debtor: ParticipantID, instructing: ParticipantID) -> TransactionID {
+    mutating func newID(debtor: ParticipantID, instructing: ParticipantID) -> TransactionID {
         let id = TransactionID(debtor: debtor, instructing: instructing, day: day, sequence: sequence)
         sequence = (sequence + 1) & TransactionID.maximumSequence
         return id
+    }
+
+    /// A payment in CNY between given accounts. An institution sends its own payouts and its merchants' sales.
+    mutating func payment(_ transfer: Transfer) -> (payment: Instruction, identity: Int) {
+        let (payer, payee) = (transfer.payer, transfer.payee)
+        let own = institutionIDs.firstIndex(of: payer.participant)
+        let position = own ?? institutionIDs.firstIndex(of: payee.participant) ?? institutions.draw(&random)
+        var payment = Instruction(
+            id: newID(debtor: payer.participant, instructing: institutionIDs[position]),
+            kind: payee.isMerchant ? .qrConsumerPresented : own == nil ? .gatewayPayment : .payout,
+            amount: transfer.amount, currency: Population.currency, creditor: payee.participant)
+        (payment.debtorAccount, payment.creditorAccount) = (payer.token, payee.token)
+        if payee.isMerchant { payment.setMerchant(account: payee.token) }
+        payment.complete(
+            authorised: own == nil ? authorisesOthers : authorisesPayouts, reference: sequence, bits: random.next())
+        return (payment, identities[position])
+    }
+
+    /// Draws a merchant of a sending institution.
+    func drawMerchant(_ random: inout SeededRandom) -> Transfer.Account {
+        let position = institutions.draw(&random)
+        let rank = Accounts.businessRank(of: ownBusinesses[position], random: UInt32(random.next() >> 32))
+        let acquirer = institutionIDs[position]
+        return Transfer.Account(
+            participant: acquirer, token: Accounts.token(.merchant, at: acquirer, rank: rank), isMerchant: true)
     }
 
     /// The payment that replaces a failed one. It pays for the same purchase.
@@ -278,5 +300,16 @@ package struct PaymentGenerator {
             instruction.timeoutOrReason = LoadAuthorisations.usualTimeout
         }
         return identity
+    }
+}
+
+extension Instruction {
+    /// - Parameter bits: a random number, from which the digest is invented.
+    @inline(__always)
+    fileprivate mutating func complete(authorised: Bool, reference: UInt64, bits: UInt64) {
+        authorisedBy = authorised ? .debtor : .nobody
+        timeoutOrReason = authorised ? LoadAuthorisations.usualTimeout : 0
+        self.reference = reference
+        digest = (bits, bits &* 0xBF58_476D_1CE4_E5B9, ~bits, bits &* 0x94D0_49BB_1331_11EB)
     }
 }

@@ -63,6 +63,9 @@ struct LoadCommand: AsyncParsableCommand {
         String?
     @Option(help: "Write a time series to this file: a line of CSV for each second.", completion: .file()) var series:
         String?
+    @Option(
+        help: "Plant patterns of fraud and laundering, and write their key for 'oversight score' to this CSV file.",
+        completion: .file()) var plant: String?
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
@@ -98,6 +101,11 @@ struct LoadCommand: AsyncParsableCommand {
                     operation: { try await LoadRunner.run(load) }, onGracefulShutdown: stop)
             }, again: stop)
         if let series { try OutputFile.write(intervals.withLock { $0.csv }, to: series) }
+        if let plant, let key = result.key {
+            try OutputFile.write(key.csv, to: plant)
+            let rest = key.complete < key.attempts ? "; of the others, a payment was not accepted" : ""
+            Terminal.note("planted: \(plant) has \(key.complete) of \(key.attempts) attempts\(rest)")
+        }
         return result
     }
 
@@ -105,6 +113,7 @@ struct LoadCommand: AsyncParsableCommand {
         let (plan, payers) = (try plan(), try resuming.behaviour())
         try OutputFile.requireWritable(journal, flag: "journal")
         try OutputFile.requireWritable(series, flag: "series")
+        try OutputFile.requireWritable(plant, flag: "plant")
         var load = try await location.workspace.loadConfiguration(plan: plan, asBureau: connections != nil)
         let nodes = load.topology.nodes.count
         if let connections, connections < nodes {
@@ -114,6 +123,7 @@ struct LoadCommand: AsyncParsableCommand {
         load.credits = credits
         load.authorisations = authorise
         load.payers = payers
+        load.plants = plant != nil
         load.seed = seed
         load.batch = batch
         load.connections = connections
