@@ -5,7 +5,9 @@ import Workload
 @Suite("The accounts of a load")
 struct AccountTests {
     /// Ten seconds at 20,000 payments a second.
-    static let load = try! payments(200_000, seed: 1)
+    let load: [Instruction]
+
+    init() throws { load = try Self.payments(200_000, seed: 1) }
 
     static func payments(_ count: Int, seed: UInt64) throws -> [Instruction] {
         var generator = try GeneratorTests.generator(seed: seed)
@@ -21,7 +23,7 @@ struct AccountTests {
 
     @Test("some customers come back, and very few are busy")
     func customers() {
-        let counts = Self.counts(Self.load.filter { $0.kind != .payout }.map(\.debtorAccount))
+        let counts = Self.counts(load.filter { $0.kind != .payout }.map(\.debtorAccount))
         #expect(counts[0] == nil && counts.count > 160_000)
         #expect((500...3_000).contains(counts.values.count { $0 > 1 }))
         #expect((1...10).contains(counts.values.count { $0 >= 10 }))
@@ -29,7 +31,7 @@ struct AccountTests {
 
     @Test("a merchant has one account, one acquirer and one category, and the largest has hundreds of payers")
     func merchants() throws {
-        let purchases = Self.load.filter { $0.merchant != 0 }
+        let purchases = load.filter { $0.merchant != 0 }
         #expect((148_000...155_000).contains(purchases.count) && purchases.allSatisfy { $0.kind != .payout })
         let merchants = Dictionary(grouping: purchases, by: \.merchant).values
         let isAlike = { (a: Instruction, b: Instruction) in
@@ -42,8 +44,8 @@ struct AccountTests {
 
     @Test("some honest accounts look suspicious: employers have many payees, and traders pass money on")
     func lookAlikes() {
-        let paid = Self.counts(Self.load.filter { $0.kind == .payout }.map(\.debtorAccount))
-        let received = Self.counts(Self.load.filter { $0.merchant == 0 }.map(\.creditorAccount))
+        let paid = Self.counts(load.filter { $0.kind == .payout }.map(\.debtorAccount))
+        let received = Self.counts(load.filter { $0.merchant == 0 }.map(\.creditorAccount))
         #expect((1...10).contains(paid.count { $0.value >= 20 && received[$0.key] == nil }))
         #expect((1...10).contains(received.count { $0.value >= 20 && paid[$0.key] != nil }))
     }
@@ -54,7 +56,7 @@ struct AccountTests {
         let busiest = { (load: [Instruction]) in
             Set(Self.counts(load.map(\.creditorAccount)).sorted { $0.value > $1.value }.prefix(2).map(\.key))
         }
-        #expect(busiest(other) == busiest(Self.load))
-        #expect(Set(other.map(\.debtorAccount)).intersection(Self.load.map(\.debtorAccount)).count > 400)
+        #expect(busiest(other) == busiest(load))
+        #expect(Set(other.map(\.debtorAccount)).intersection(load.map(\.debtorAccount)).count > 400)
     }
 }

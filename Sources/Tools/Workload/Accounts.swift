@@ -6,8 +6,8 @@ import ClearingModel
 /// ```
 ///   customer at a bank ──▶ merchant, trader or own wallet         employer, trader or own wallet ──▶ customer
 /// ```
-package enum Accounts {
-    package enum Holder: UInt64 {
+enum Accounts {
+    enum Holder: UInt64 {
         case customer = 1
         case merchant
         /// Takes and pays money like a business, but is not registered as a merchant.
@@ -31,7 +31,7 @@ package enum Accounts {
     ///
     /// - Parameter rank: below 2⁴⁰.
     @inline(__always)
-    package static func token(_ holder: Holder, at participant: ParticipantID, rank: UInt64) -> UInt64 {
+    static func token(_ holder: Holder, at participant: ParticipantID, rank: UInt64) -> UInt64 {
         (UInt64(participant.rawValue) << 44 | holder.rawValue << 40 | rank) &* 0x9E37_79B9_7F4A_7C15
     }
 

@@ -1,19 +1,19 @@
 import ClearingModel
 
 /// A payment between two given accounts. It has no id yet.
-package struct Transfer: Hashable, Sendable {
-    package struct Account: Hashable, Sendable {
-        package var participant: ParticipantID
-        package var token: UInt64
-        package var isMerchant = false
+struct Transfer: Hashable, Sendable {
+    struct Account: Hashable, Sendable {
+        var participant: ParticipantID
+        var token: UInt64
+        var isMerchant = false
     }
 
-    package var payer, payee: Account
-    package var amount: UInt64
+    var payer, payee: Account
+    var amount: UInt64
 }
 
 /// What a load can plant. The names are those of the oversight rules that look for it.
-package enum Pattern: String, CaseIterable, Sendable {
+enum Pattern: String, CaseIterable, Sendable {
     case largeValue = "large-value"
     case structuring
     case fanIn = "fan-in"
