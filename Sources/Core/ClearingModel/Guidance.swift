@@ -11,7 +11,7 @@ extension Outcome {
         case creditor
         /// The participant that has sent the payment, usually a payment institution.
         case instructing
-        /// The operator, who changes participants and permissions.
+        /// The operator, who changes participants, permissions and blocks.
         case `operator`
     }
 
@@ -27,7 +27,7 @@ extension Outcome {
             .debtor
         case .creditorTimeout, .creditorOffline, .creditorAccountClosed: .creditor
         case .permissionLimitExceeded, .debtorSuspended, .creditorSuspended, .instructingSuspended, .noPermission,
-            .instructingUnknown:
+            .instructingUnknown, .blockedByAuthority:
             .operator
         case .voided, .amountZero, .amountOverLimit, .currencyNotAccepted, .debtorUnknown, .creditorUnknown,
             .unsupported, .dayClosed, .refundExceeded, .notRefundable, .creditorAccountUnknown:

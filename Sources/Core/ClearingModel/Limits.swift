@@ -73,6 +73,8 @@ public enum Limits {
     public static let cityDistance: ClosedRange<UInt32> = 1...100
     public static let maximumParticipants = 100_000
     public static let maximumPermissions = 200_000
+    /// Accounts that are blocked at the same time. All of them are in each checkpoint of every shard, with 13 bytes.
+    public static let maximumBlocks = 100_000
     /// All of them are in each checkpoint of the directory, with up to 165 bytes.
     public static let maximumMerchants = 100_000
     /// Bytes of a merchant's name and of its city, in UTF-8.

@@ -66,6 +66,10 @@
         case settleWithoutBooking
         /// The central bank collects what is due again when a window is submitted again.
         case collectTwice
+        /// A ledger that was restored from a checkpoint has forgotten which accounts are blocked.
+        case forgetBlocks
+        /// An account that may not be paid is paid. The audit's model agrees.
+        case payBlockedAccount
 
         /// The bug that this process contains. Set it once, before anything else runs.
         nonisolated(unsafe) public static var active: Mutation?

@@ -50,6 +50,9 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     /// The shard does not track the refunds of the original: it is too old, or the shard tracks too many already.
     case notRefundable = 35
 
+    /// An authority has blocked the payer's or the payee's account. The outcome does not say which.
+    case blockedByAuthority = 36
+
     // Decline reasons. The payer's account is meant, not the bank's own position.
     case accountInsufficientFunds = 40
     case debtorAccountClosed = 41
@@ -134,6 +137,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
         case .creditorOffline: ("creditorOffline", "AB08", .retryable, .wait)
         case .refundExceeded: ("refundExceeded", "AM09", .final, .none)
         case .notRefundable: ("notRefundable", "FF12", .final, .none)
+        case .blockedByAuthority: ("blockedByAuthority", "RR04", .final, .none)
         case .accountInsufficientFunds: ("accountInsufficientFunds", "AM04", .resumable, .fund)
         case .debtorAccountClosed: ("debtorAccountClosed", "AC05", .resumable, .rebind)
         case .accountBlocked: ("accountBlocked", "AC06", .resumable, .unlock)

@@ -91,6 +91,15 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case approvedWhileBlocked
     /// A participant responded to a payment to which it is not a party.
     case thirdPartyResponse
+    // Blocks
+    /// A payment was rejected because an authority has blocked one of its accounts.
+    case paymentBlocked
+    /// A refund passed a block that would have stopped any other payment.
+    case refundPassedBlock
+    /// A new block took the row of a lifted one.
+    case blockRowReused
+    /// A shard was restored from a checkpoint that has blocks.
+    case blocksRestored
     // Windows
     /// A window could not be cut off, because too many wait for their settlement.
     case settlementBacklog

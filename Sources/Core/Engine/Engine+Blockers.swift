@@ -80,6 +80,7 @@ extension Blocker {
             case .participants: (.participantsFull, "new participants", "plan a new cluster with fewer shards per node")
             case .permissions: (.permissionsFull, "new permissions", "use permissions for all debtors of a kind")
             case .merchants: (.merchantsFull, "new merchants", "plan a second cluster")
+            case .blocks: (.blocksFull, "new blocks", "suanpan oversight block list; remove those that have ended")
             }
         let percent = min(Int(fill.ratio * 100), 100)
         let why =

@@ -6,6 +6,7 @@ public struct Blocker: Codable, Hashable, Sendable {
         case timeoutsStopped, creditsDelayed, windowNotClosing, settlementRefused, daysUnsettled
         case ledgerTimeAhead, clockJumpIgnored
         case reservationsFull, refundsFull, ordinalsFull, windowsFull, participantsFull, permissionsFull, merchantsFull
+        case blocksFull
 
         /// Whether the shard decides no payment at all.
         public var stopsShard: Bool { self == .clockAheadOfLog || self == .ordinalsUsedUp }

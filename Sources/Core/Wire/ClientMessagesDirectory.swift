@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// One change of the directory. The case contains the new participant, permission, merchant or calendar overrides.
+/// One change of the directory. The case contains the new item.
 public enum DirectoryChange: Hashable, Sendable {
     /// Adds the participant, or replaces the participant with the same id. It neither begins nor ends a default.
     case participant(Participant)
@@ -14,6 +14,8 @@ public enum DirectoryChange: Hashable, Sendable {
     case defaulted(ParticipantID, Bool)
     /// Adds a participant's profile, or replaces it. The shards do not know profiles.
     case profile(ParticipantProfile)
+    /// Blocks an account, or replaces or lifts its block.
+    case block(AccountBlock)
 }
 
 /// Why the directory refused a change. The directory then refuses the whole request.
@@ -44,12 +46,15 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
     case tooManyMerchants = 14
     /// See `ParticipantProfile.error`.
     case invalidProfile = 15
-    /// The participant of a profile is not in the directory.
+    /// The participant of a profile or block is not in the directory.
     case unknownParticipant = 16
     /// Another participant with the same currency has the BIC or the member id, or had it.
     case identifierTaken = 17
     /// See `Limits.profileIdentifiers`.
     case tooManyIdentifiers = 18
+    /// The block's token is 0.
+    case invalidBlock = 19
+    case tooManyBlocks = 20
 
     /// What is wrong and what to do, as a text for people.
     public var message: String {
@@ -85,6 +90,8 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
                 + "moves; correct it, or leave it out"
         case .tooManyIdentifiers:
             "the participant has had \(Limits.profileIdentifiers) different BICs and member ids; use one of them"
+        case .invalidBlock: "token 0 stands for no account, and cannot be blocked; give the account's token"
+        case .tooManyBlocks: "the directory holds \(Limits.maximumBlocks) blocks at most; remove old ones first"
         }
     }
 }
@@ -178,6 +185,7 @@ public struct DirectoryListRequest: Request, Hashable {
         case permissions = 2
         case merchants = 3
         case profiles = 4
+        case blocks = 5
     }
 
     public var subject: Subject
@@ -206,7 +214,7 @@ public struct DirectoryListRequest: Request, Hashable {
 }
 
 /// One page of the directory. Participants, merchants and profiles come in order of id, permissions by instructing
-/// participant, then debtors.
+/// participant, then debtors. Blocks come in no order, and lifted ones not at all.
 public struct DirectoryListReply: ClientMessage, Hashable {
     public static let frameType = FrameType.directoryListReply
 

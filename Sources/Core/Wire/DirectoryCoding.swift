@@ -94,6 +94,17 @@ extension ParticipantProfile: WireStruct {
     }
 }
 
+/// A block has 13 bytes.
+extension AccountBlock: WireStruct {
+    public static let blank = AccountBlock(participant: .none, account: 0, scope: .lifted)
+
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&participant)
+        try coder.field(&account)
+        try coder.field(&scope, "block scope")
+    }
+}
+
 /// A calendar has 12 bytes.
 extension ClearingCalendar: WireStruct {
     public static let blank = ClearingCalendar()
@@ -130,7 +141,7 @@ extension ClusterSecret: WireStruct {
     }
 }
 
-/// A tag (1 participant, 2 permission, 3 calendar overrides, 4 merchant, 5 default, 6 profile), and then the item.
+/// A tag (1 participant, 2 permission, 3 calendar overrides, 4 merchant, 5 default, 6 profile, 7 block), then the item.
 extension DirectoryChange: WireValue {
     public func encode(into writer: inout WireWriter) {
         func write(_ tag: UInt8, _ item: some WireValue) {
@@ -147,6 +158,7 @@ extension DirectoryChange: WireValue {
             writer.id(participant)
             writer.u8(isInDefault ? 1 : 0)
         case .profile(let profile): write(6, profile)
+        case .block(let block): write(7, block)
         }
     }
 
@@ -162,6 +174,7 @@ extension DirectoryChange: WireValue {
             guard flag <= 1 else { throw .invalid(field: "participant default", value: UInt64(flag)) }
             self = .defaulted(participant, flag == 1)
         case 6: self = .profile(try ParticipantProfile(decoding: &reader))
+        case 7: self = .block(try AccountBlock(decoding: &reader))
         default: throw .invalid(field: "directory item", value: UInt64(tag))
         }
     }

@@ -199,6 +199,7 @@ package struct DirectoryFile: Sendable {
         case .merchant(let merchant): "merchant \(merchant.id)"
         case .profile(let profile): "profile of \(profile.participant)"
         case .defaulted(let id, _): "default of \(id)"
+        case .block(let block): "block of token \(block.account) at \(block.participant)"
         case .calendar: "calendar"
         }
     }
@@ -276,7 +277,7 @@ package struct DirectoryFile: Sendable {
             case .merchant(let merchant):
                 if known[merchant.acquirer] == nil { report("acquirer", .unknownAcquirer) }
                 allMerchants.insert(merchant.id)
-            case .calendar, .defaulted: break
+            case .calendar, .defaulted, .block: break
             }
         }
         do throws(TooManyParticipants) { try topology.check(participants: known.count) } catch {

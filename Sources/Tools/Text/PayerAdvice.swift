@@ -19,6 +19,7 @@ extension Outcome {
         let name = creditor.map { "creditor \($0)" } ?? "creditor"
         guard let (cause, remedy) = explanation(id, creditor: name) else { return nil }
         let text = "\(cause)\(isoReason.map { " (\($0))" } ?? ""): \(remedy)"
+        if self == .blockedByAuthority { return text }
         if canBeResumed, let end { return "\(text), then run '\(command)' before \(end.minute)" }
         // An outcome that is kept for the id is the only one that this id ever gets.
         return isKept ? "\(text), and use a new id" : text
@@ -60,6 +61,7 @@ extension Outcome {
         case .refundExceeded: ("the refunds would exceed the original payment", "refund less")
         case .notRefundable:
             ("the payment is \(Limits.refundDays) days old, or the shard's refund table is full", "send a payout")
+        case .blockedByAuthority: ("stopped for a regulatory reason", "do not try again, and contact the bank")
         case .accountInsufficientFunds: ("\(declined), insufficient funds", "fund the account or choose another")
         case .debtorAccountClosed: ("\(declined), account closed", "choose another account")
         case .accountBlocked: ("\(declined), account blocked", "have the bank unblock it")

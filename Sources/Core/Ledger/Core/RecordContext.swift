@@ -29,6 +29,8 @@ struct RecordContext {
     let permissions: UnsafeMutablePointer<PermissionRow>
     let specificPermissions: NumberTable.Reader
     let classPermissions: NumberTable.Reader
+    /// `nil` = no account is blocked. A strong reference would be counted whenever the context is copied.
+    let blocks: Unmanaged<BlockTable>?
     let positions: UnsafeMutablePointer<Position>
     let cells: UnsafeMutablePointer<OpenCredits.Cell>
     let cellBits: UnsafeMutablePointer<UInt64>
@@ -88,6 +90,8 @@ struct RecordContext {
         if debtorSlot == creditorSlot { return .sameParticipant }
         let currency = record.currency
         if debtor.pointee.currency != currency || creditor.pointee.currency != currency { return .currencyNotAccepted }
+        // This comes before the limits, whose outcomes advise the payer to try another way.
+        if let blocks, blocks.takeUnretainedValue().stops(record) { return .blockedByAuthority }
 
         if instructingSlot != debtorSlot {
             let permission = payment.permission

@@ -79,6 +79,7 @@ extension ShardLedger {
         let known = accounts.count
         for participant in update.participants { accounts.upsert(participant, shard: shard, slots: slots) }
         for permission in update.permissions { permissions.upsert(permission) }
+        for row in update.blocks { blocks.store(row.record) }
         accountsAdded(from: known)
         accounts.link(from: known)
         directoryCursor = update.through

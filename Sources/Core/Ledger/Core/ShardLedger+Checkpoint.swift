@@ -28,7 +28,8 @@ extension ShardLedger {
     package func encodeState() -> Slab {
         let reportBytes = reports.reduce(0) { $0 + $1.bytes.count }
         let paymentBytes = reservations.count * 145 + products.encodedSize
-        var writer = WireWriter(reserving: 4_096 + accounts.count * 128 + paymentBytes + reportBytes)
+        let directoryBytes = accounts.count * 128 + blocks.rows.count * 13
+        var writer = WireWriter(reserving: 4_096 + directoryBytes + paymentBytes + reportBytes)
         writer.u16(EntryHeader.schema)
         writer.id(shard)
         writer.u32(UInt32(shardCount))
@@ -65,6 +66,7 @@ extension ShardLedger {
             writer.u64(permissions.rows[slot].version)
             permissions.rows[slot].permission.encode(into: &writer)
         }
+        blocks.encode(into: &writer)
     }
 
     private func encodeDays(_ writer: inout WireWriter) {

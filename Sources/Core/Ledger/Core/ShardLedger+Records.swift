@@ -51,7 +51,7 @@ extension ShardLedger {
         let context = RecordContext(
             fingerprint: fingerprint, accounts: accounts.rows.base, ids: accounts.table.reader,
             permissions: permissions.rows.base, specificPermissions: permissions.specific.reader,
-            classPermissions: permissions.classes.reader,
+            classPermissions: permissions.classes.reader, blocks: blocks.count > 0 ? .passUnretained(blocks) : nil,
             positions: positions.base, cells: openCredits.cells.base,
             cellBits: openCredits.bits.base, lineCounts: openCredits.lineCounts.base,
             ledgerTime: view.header.ledgerTime.rawValue)

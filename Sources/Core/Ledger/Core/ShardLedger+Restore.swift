@@ -79,6 +79,7 @@ extension ShardLedger {
         for _ in 0..<(try reader.count("permissions", atMost: Limits.maximumPermissions)) {
             permissions.upsert(try Versioned(decoding: &reader))
         }
+        try blocks.restore(&reader)
         accountsAdded(from: 0)
         accounts.link(from: 0)
     }

@@ -37,6 +37,7 @@ package struct LedgerOptions: Hashable, Sendable {
 ///     WHAT CHANGES                            │  CHANGED BY
 ///     windows and their reports           ◄───┤  headers, creditBatch sections
 ///     participants, permissions, calendar ◄───┤  directoryUpdate sections
+///     blocks                              ◄───┤  directoryUpdate sections
 ///     open days and their indexes         ◄───┤  openDay and closeDay sections, records
 ///     reservations                        ◄───┤  records
 ///     what products keep                  ◄───┤  records, openDay sections
@@ -82,6 +83,7 @@ package final class ShardLedger {
     package internal(set) var newestDirectory = DirectoryVersion.zero
     let accounts = AccountTable()
     let permissions = PermissionTable()
+    let blocks = BlockTable()
 
     // Windows
     /// The windows in the header of the last entry.

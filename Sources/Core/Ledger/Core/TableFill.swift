@@ -3,7 +3,7 @@ import ClearingModel
 /// How full one of a ledger's bounded tables is.
 package struct TableFill: Hashable, Sendable {
     package enum Table: String, CaseIterable, Sendable {
-        case reservations, refunds, ordinals, windows, participants, permissions, merchants, days
+        case reservations, refunds, ordinals, windows, participants, permissions, merchants, blocks, days
     }
 
     package let table: Table
@@ -39,6 +39,7 @@ extension DirectoryLedger {
             TableFill(.participants, participants.count, of: maximumParticipants),
             TableFill(.permissions, permissions.count, of: Limits.maximumPermissions),
             TableFill(.merchants, merchants.rows.count, of: Limits.maximumMerchants),
+            TableFill(.blocks, blocks.count, of: Limits.maximumBlocks),
         ]
     }
 }

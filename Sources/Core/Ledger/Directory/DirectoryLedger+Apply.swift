@@ -101,13 +101,14 @@ extension DirectoryLedger {
             let position = participantPositions[participant.id] ?? participants.count
             if position == participants.count { participants.append(one) } else { participants[position] = one }
             participantPositions[participant.id] = position
-            history.append(Change(version: version, isPermission: false, position: position))
+            history.append(Change(version: version, table: .participants, position: position))
         case .permission(let permission):
             let one = Versioned(version: version, record: permission)
             let position = permissionPositions[PermissionKey(permission)] ?? permissions.count
             if position == permissions.count { permissions.append(one) } else { permissions[position] = one }
             permissionPositions[PermissionKey(permission)] = position
-            history.append(Change(version: version, isPermission: true, position: position))
+            history.append(Change(version: version, table: .permissions, position: position))
+        case .block(let block): store(block, version)
         // Every page of changes contains the calendar, so the history does not need it.
         case .calendar(let overrides): calendar.overrides = overrides
         case .merchant, .defaulted, .profile: preconditionFailure("this change is no record with a version")
@@ -116,12 +117,15 @@ extension DirectoryLedger {
 
     /// Whether this change is still the last change of its record.
     func isCurrent(_ change: Change) -> Bool {
-        change.version
-            == (change.isPermission ? permissions[change.position].version : participants[change.position].version)
+        switch change.table {
+        case .participants: change.version == participants[change.position].version
+        case .permissions: change.version == permissions[change.position].version
+        case .blocks: change.version == blockVersions[change.position]
+        }
     }
 
     private func compactHistory() {
-        guard history.count > 2 * (participants.count + permissions.count) + 64 else { return }
+        guard history.count > 2 * (participants.count + permissions.count + blocks.rows.count) + 64 else { return }
         history = history.filter(isCurrent)
     }
 }
@@ -138,6 +142,9 @@ extension DirectoryLedger {
         var permissions: Set<PermissionKey> = []
         var merchants: Set<MerchantID> = []
         var profiles = ProfileTable()
+        /// Whether an account is blocked, and by how many the blocks have grown.
+        var isBlocked: [BlockTable.Key: Bool] = [:]
+        var blockCount = 0
     }
 
     private func error(in change: DirectoryChange, _ new: inout Additions) -> DirectoryError? {
@@ -160,6 +167,7 @@ extension DirectoryLedger {
             if !merchants.contains(merchant.id) { new.merchants.insert(merchant.id) }
         case .defaulted(let id, _): if known(id, new) == nil { return .unknownDebtor }
         case .profile(let profile): return add(profile, to: &new)
+        case .block(let block): return add(block, to: &new)
         }
         return nil
     }
@@ -180,6 +188,18 @@ extension DirectoryLedger {
         let row = ProfileRow(profile, after: new.profiles[id] ?? profiles[id])
         guard row.identifiers.count <= Limits.profileIdentifiers else { return .tooManyIdentifiers }
         new.profiles.store(row, currency: currency)
+        return nil
+    }
+
+    private func add(_ block: AccountBlock, to new: inout Additions) -> DirectoryError? {
+        guard block.account != 0 else { return .invalidBlock }
+        guard known(block.participant, new) != nil else { return .unknownParticipant }
+        let wasBlocked = new.isBlocked[block.key] ?? (blocks.row(of: block.key) != nil)
+        let isBlocked = block.scope != .lifted
+        let added = new.blockCount + (isBlocked ? 1 : 0) - (wasBlocked ? 1 : 0)
+        guard blocks.count + added <= Limits.maximumBlocks else { return .tooManyBlocks }
+        new.isBlocked[block.key] = isBlocked
+        new.blockCount = added
         return nil
     }
 

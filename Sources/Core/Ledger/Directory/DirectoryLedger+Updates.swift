@@ -15,14 +15,19 @@ extension DirectoryLedger {
         var bytes = DirectoryUpdate.headerSize
         let first = history.partitionPoint { $0.version <= cursor }
         for change in history[first...] where isCurrent(change) {
-            let size = change.isPermission ? DirectoryUpdate.permissionSize : DirectoryUpdate.participantSize
+            let size =
+                switch change.table {
+                case .participants: DirectoryUpdate.participantSize
+                case .permissions: DirectoryUpdate.permissionSize
+                case .blocks: DirectoryUpdate.blockSize
+                }
             if bytes + size > maxBytes, page.through > cursor { return page }
             bytes += size
             page.through = change.version
-            if change.isPermission {
-                page.permissions.append(permissions[change.position])
-            } else {
-                page.participants.append(participants[change.position])
+            switch change.table {
+            case .participants: page.participants.append(participants[change.position])
+            case .permissions: page.permissions.append(permissions[change.position])
+            case .blocks: page.blocks.append(blockRow(change.position))
             }
         }
         page.through = version
@@ -54,13 +59,17 @@ extension DirectoryLedger {
         calendar.encode(into: &writer)
         secret.encode(into: &writer)
         book.encode(into: &writer)
-        let current = history.filter(isCurrent)
+        let current = history.filter { $0.table != .blocks && isCurrent($0) }
         writer.u32(UInt32(current.count))
         for change in current {
             let record: DirectoryChange =
-                change.isPermission
+                change.table == .permissions
                 ? .permission(permissions[change.position].record) : .participant(participants[change.position].record)
             Versioned(version: change.version, record: record).encode(into: &writer)
+        }
+        writer.u32(UInt32(blocks.rows.count))
+        for change in history where change.table == .blocks && isCurrent(change) {
+            blockRow(change.position).encode(into: &writer)
         }
         merchants.encode(into: &writer)
         encodeProfiles(into: &writer)
@@ -94,10 +103,27 @@ extension DirectoryLedger {
             secret = try ClusterSecret(decoding: &reader)
             book = try WindowBook(decoding: &reader)
             try restoreRecords(&reader)
+            try restoreBlocks(&reader)
             merchants = try MerchantTable(decoding: &reader)
             try restoreProfiles(&reader)
             try reader.expectEnd()
         } catch { throw .malformed(error) }
+    }
+
+    private func restoreBlocks(_ reader: inout WireReader) throws(WireError) {
+        let count = try reader.count("blocks", atMost: Limits.maximumBlocks)
+        var last = DirectoryVersion.zero
+        blockVersions = Array(repeating: .zero, count: count)
+        for _ in 0..<count {
+            let change = try Versioned<BlockRow>(decoding: &reader)
+            let row = change.record
+            guard change.version > last, change.version <= version, row.number < count,
+                blockVersions[row.number] == .zero, blocks.row(of: row.block.key) == nil
+            else { throw .invalid(field: "row of a block", value: UInt64(row.number)) }
+            last = change.version
+            store(row, last)
+        }
+        history.sort { $0.version < $1.version }
     }
 
     private func restoreRecords(_ reader: inout WireReader) throws(WireError) {

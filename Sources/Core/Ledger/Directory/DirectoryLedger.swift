@@ -1,8 +1,8 @@
 import ClearingModel
 import Wire
 
-/// The ledger of group 0, the directory: participants and permissions with their last versions, the calendar, the
-/// settlement windows, the merchants and the profiles.
+/// The ledger of group 0, the directory: participants, permissions and blocks with their last versions, the calendar,
+/// the settlement windows, the merchants and the profiles.
 ///
 /// A command is one `directoryChange` section. If one of its changes is invalid, nothing of the command is applied.
 /// Otherwise each change gets the next version. So a shard can fetch all changes after the version that it knows.
@@ -35,14 +35,21 @@ package final class DirectoryLedger {
     var participantPositions: [ParticipantID: Int] = [:]
     var permissions: [Versioned<Permission>] = []
     var permissionPositions: [PermissionKey: Int] = [:]
+    let blocks = BlockTable()
+    /// For each row of `blocks`, the version of its last change.
+    var blockVersions: [DirectoryVersion] = []
+    /// In the order in which they were emptied.
+    var emptyBlockRows: [Int] = []
     /// Changes in order of version. If a record has changed again since, the earlier change is skipped.
     var history: [Change] = []
     var merchants = MerchantTable()
     var profiles = ProfileTable()
 
     struct Change {
+        enum Table { case participants, permissions, blocks }
+
         var version: DirectoryVersion
-        var isPermission: Bool
+        var table: Table
         var position: Int
     }
 
@@ -87,6 +94,7 @@ package final class DirectoryLedger {
         switch request.subject {
         case .participants: return page(participantList) { .participant($0) }
         case .permissions: return page(permissionList) { .permission($0) }
+        case .blocks: return listBlocks(request)
         case .profiles: return listProfiles(request)
         case .merchants:
             let found = merchants.page(after: MerchantID(request.cursor), atMost: request.maximumItems)

@@ -28,7 +28,7 @@ extension PermissionKey {
     }
 }
 
-/// A participant or permission, with the version of its last change.
+/// A participant, permission or row of blocks, with the version of its last change.
 package struct Versioned<Record: WireValue & Hashable>: WireValue, Hashable {
     package var version: DirectoryVersion
     package var record: Record
@@ -57,10 +57,11 @@ package struct Versioned<Record: WireValue & Hashable>: WireValue, Hashable {
 /// everything up to its cursor only when the cursor has reached the `newest` of every page before. This also holds if
 /// the pages come from several nodes, of which some are behind.
 package struct DirectoryUpdate: WireStruct, Hashable {
-    static let headerSize = 60
-    /// Size of a participant and of a permission in bytes, each with its version.
+    static let headerSize = 64
+    /// Size of a participant, a permission and a row of blocks in bytes, each with its version.
     static let participantSize = 8 + 19
     static let permissionSize = 8 + 52
+    static let blockSize = 8 + 17
 
     package var after: DirectoryVersion
     package var through: DirectoryVersion
@@ -74,10 +75,13 @@ package struct DirectoryUpdate: WireStruct, Hashable {
     package var participants: [Versioned<Participant>]
     /// In ascending order of version.
     package var permissions: [Versioned<Permission>]
+    /// In ascending order of version.
+    package var blocks: [Versioned<BlockRow>]
 
     package init(
         after: DirectoryVersion, through: DirectoryVersion, newest: DirectoryVersion, calendar: ClearingCalendar,
-        secret: ClusterSecret, participants: [Versioned<Participant>], permissions: [Versioned<Permission>]
+        secret: ClusterSecret, participants: [Versioned<Participant>], permissions: [Versioned<Permission>],
+        blocks: [Versioned<BlockRow>] = []
     ) {
         self.after = after
         self.through = through
@@ -86,6 +90,7 @@ package struct DirectoryUpdate: WireStruct, Hashable {
         self.secret = secret
         self.participants = participants
         self.permissions = permissions
+        self.blocks = blocks
     }
 
     package static let blank = DirectoryUpdate(
@@ -97,16 +102,19 @@ package struct DirectoryUpdate: WireStruct, Hashable {
         try coder.field(&through)
         try coder.field(&newest)
         try coder.check(after <= through && through <= newest, "directory version", through.rawValue)
-        var (participantCount, permissionCount) = (participants.count, permissions.count)
+        var (participantCount, permissionCount, blockCount) = (participants.count, permissions.count, blocks.count)
         try coder.count(&participantCount, "participants", atMost: Limits.maximumParticipants)
         try coder.count(&permissionCount, "permissions", atMost: Limits.maximumPermissions)
+        try coder.count(&blockCount, "blocks", atMost: Limits.maximumBlocks)
         try coder.field(&calendar)
         try coder.field(&secret)
         try coder.values(&participants, count: participantCount)
         try coder.values(&permissions, count: permissionCount)
+        try coder.values(&blocks, count: blockCount)
         if coder.isReading {
             try checkVersions(of: participants)
             try checkVersions(of: permissions)
+            try checkVersions(of: blocks)
         }
     }
 

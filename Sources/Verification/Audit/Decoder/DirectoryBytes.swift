@@ -1,7 +1,7 @@
 import ClearingModel
 
-/// One change of the directory: a participant, a permission, a merchant, a default, a profile, or the calendar
-/// overrides.
+/// One change of the directory: a participant, a permission, a merchant, a default, a profile, a block, or the
+/// calendar overrides.
 enum DirectoryItem: Hashable {
     case participant(Participant)
     case permission(Permission)
@@ -9,6 +9,9 @@ enum DirectoryItem: Hashable {
     case merchant(Merchant)
     case defaulted(ParticipantID, Bool)
     case profile(ParticipantProfile)
+    case block(AccountBlock)
+    /// What a change of a block leaves, and pages contain: a numbered row. `nil` = the row is empty.
+    case blockRow(Int, AccountBlock?)
 
     /// Identifies the record that a change replaces.
     enum Key: Hashable {
@@ -17,6 +20,8 @@ enum DirectoryItem: Hashable {
         case calendar
         case merchant(MerchantID)
         case profile(ParticipantID)
+        case block(ParticipantID, account: UInt64)
+        case blockRow(Int)
     }
 
     var key: Key {
@@ -27,6 +32,8 @@ enum DirectoryItem: Hashable {
         case .calendar: .calendar
         case .merchant(let one): .merchant(one.id)
         case .profile(let one): .profile(one.participant)
+        case .block(let one): .block(one.participant, account: one.account)
+        case .blockRow(let number, _): .blockRow(number)
         }
     }
 }
@@ -93,6 +100,19 @@ extension ByteReader {
             clearingSystem: try text("a clearing system"), memberID: try text("a member id"))
     }
 
+    /// Reads 13 bytes.
+    mutating func block() throws(DecodeError) -> AccountBlock {
+        let (participant, account, code) = try (take(UInt32.self), take(UInt64.self), take(UInt8.self))
+        guard let scope = AccountBlock.Scope(rawValue: code) else { throw DecodeError("a block's scope is \(code)") }
+        return AccountBlock(participant: ParticipantID(participant), account: account, scope: scope)
+    }
+
+    /// Reads 17 bytes.
+    mutating func blockRow() throws(DecodeError) -> DirectoryItem {
+        let (number, block) = try (count("the row of a block", atMost: Limits.maximumBlocks - 1), block())
+        return .blockRow(number, block.scope == .lifted ? nil : block)
+    }
+
     /// Reads a length of 16 bits, and then a text in UTF-8.
     mutating func text(_ what: StaticString) throws(DecodeError) -> String {
         let length: UInt16 = try take()
@@ -136,6 +156,7 @@ extension ByteReader {
         case 4: return .merchant(try merchant())
         case 5: return .defaulted(ParticipantID(try take()), try flag("a default"))
         case 6: return .profile(try profile())
+        case 7: return .block(try block())
         default: throw DecodeError("a directory change with tag \(tag)")
         }
     }
@@ -158,6 +179,7 @@ struct DirectoryPage {
         newest = try reader.take()
         let participants = try reader.count("participants of a page", atMost: Limits.maximumParticipants)
         let permissions = try reader.count("permissions of a page", atMost: Limits.maximumPermissions)
+        let blocks = try reader.count("blocks of a page", atMost: Limits.maximumBlocks)
         guard after <= through, through <= newest else {
             throw DecodeError("a directory page from \(after) to \(through) of \(newest)")
         }
@@ -177,6 +199,8 @@ struct DirectoryPage {
         for _ in 0..<participants { items.append((try version(), .participant(try reader.participant()))) }
         last = after
         for _ in 0..<permissions { items.append((try version(), .permission(try reader.permission()))) }
+        last = after
+        for _ in 0..<blocks { items.append((try version(), try reader.blockRow())) }
         try reader.end("a directory page")
     }
 }

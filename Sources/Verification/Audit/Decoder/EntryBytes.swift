@@ -4,7 +4,7 @@ import ClearingModel
 struct EntryHead {
     static let size = 64
     /// Also the schema of states and of parts of the index.
-    static let schema: UInt16 = 8
+    static let schema: UInt16 = 9
     static let recordSize = 128
 
     var records: Int

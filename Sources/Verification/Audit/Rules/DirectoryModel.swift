@@ -14,6 +14,9 @@ final class DirectoryModel {
     private var replaced: [UInt64: UInt64] = [:]
     private var participantCount = 0
     private var permissionCount = 0
+    private var blocks = BlockList()
+    /// The rows of lifted blocks, by the version that emptied them.
+    private var emptyRows: [Int] = []
     /// Merchants have no versions, and are on no page.
     private var merchants: Set<MerchantID> = []
     /// Every BIC and member id that a profile ever had, with the currency, and its participant. Profiles have no
@@ -85,6 +88,7 @@ final class DirectoryModel {
         var pending: [DirectoryItem.Key: DirectoryItem] = [:]
         var (participants, permissions) = (participantCount, permissionCount)
         var known = merchants
+        var blocked = Set(blocks.numbers.keys)
         var (owners, counts) = (owners, identifierCounts)
         for item in items {
             guard isAllowed(item, pending, at: time) else { return }
@@ -104,6 +108,11 @@ final class DirectoryModel {
                 continue
             }
             if case .defaulted = item { continue }
+            if case .block(let one) = item {
+                if one.scope == .lifted { blocked.remove(item.key) } else { blocked.insert(item.key) }
+                guard blocked.count <= Limits.maximumBlocks else { return }
+                continue
+            }
             if pending.updateValue(item, forKey: item.key) == nil, current[item.key] == nil {
                 if case .participant = item { participants += 1 } else { permissions += 1 }
             }
@@ -121,9 +130,22 @@ final class DirectoryModel {
                 calendars.append((version, next))
                 continue
             }
-            changes[version] = record(after: item)
-            if let before = current.updateValue(version, forKey: item.key) { replaced[before] = version }
+            let left = if case .block(let one) = item { place(one) } else { record(after: item) as DirectoryItem? }
+            guard let left else { continue }
+            changes[version] = left
+            if let before = current.updateValue(version, forKey: left.key) { replaced[before] = version }
         }
+    }
+
+    /// Changes the row of a block, and returns it; `nil` if the change lifts a block that does not exist.
+    private func place(_ change: AccountBlock) -> DirectoryItem? {
+        let block = change.scope == .lifted ? nil : change
+        let own = blocks.numbers[DirectoryItem.block(change).key]
+        guard own != nil || block != nil else { return nil }
+        let number = own ?? emptyRows.popLast() ?? blocks.rows.count
+        blocks.put(block, in: number)
+        if block == nil { emptyRows.append(number) }
+        return .blockRow(number, block)
     }
 
     /// The record that a change leaves. A default begins and ends only by a change of its own.
@@ -147,6 +169,8 @@ final class DirectoryModel {
     ) -> Bool {
         switch item {
         case .defaulted(let id, _): return participant(id, pending) != nil
+        case .block(let one): return one.account != 0 && participant(one.participant, pending) != nil
+        case .blockRow: return false
         case .calendar(let overrides):
             return max(overrides.heldFrom, overrides.openedThrough) <= calendar.usualDays(at: time).upperBound.next
         case .participant(let one):
@@ -258,6 +282,11 @@ final class DirectoryModel {
             default: throw DecodeError("a record of the directory that is neither a participant nor a permission")
             }
         }
+        for _ in 0..<(try reader.count("blocks", atMost: Limits.maximumBlocks)) {
+            let version: UInt64 = try reader.take()
+            guard version <= newest else { throw DecodeError("version \(version) above \(newest)") }
+            restored[version] = try reader.blockRow()
+        }
         merchants = []
         for _ in 0..<(try reader.count("merchants", atMost: Limits.maximumMerchants)) {
             merchants.insert(try reader.merchant().id)
@@ -276,7 +305,12 @@ final class DirectoryModel {
         calendars = [(newest, calendar)]
         for (version, item) in restored.sorted(by: { $0.key < $1.key }) {
             current[item.key] = version
-            if case .participant = item { participantCount += 1 } else { permissionCount += 1 }
+            switch item {
+            case .participant: participantCount += 1
+            case .blockRow(let number, nil): emptyRows.append(number)
+            case .blockRow(let number, let block): blocks.put(block, in: number)
+            default: permissionCount += 1
+            }
         }
         (owners, identifierCounts) = ([:], [:])
         for (id, identifier) in identifiers {

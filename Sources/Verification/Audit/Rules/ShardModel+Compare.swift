@@ -26,8 +26,8 @@ extension ShardModel {
     /// Compares the reports of the closed windows. The reader stands behind the running hash.
     private func differenceOfReports(_ reader: inout ByteReader) throws(DecodeError) -> String? {
         _ = try reader.take(52, "a state's directory")
-        // Participants and permissions.
-        for size in [59, 60] {
+        // Participants, permissions and blocks.
+        for size in [59, 60, 13] {
             let count = try reader.count("directory records", atMost: Limits.maximumPermissions)
             _ = try reader.take(count * size, "a state's directory")
         }
@@ -68,6 +68,7 @@ extension ShardModel {
         if other.secret != secret { return "its secret is different" }
         compare("the position in the directory") { [$0.directoryCursor, $0.directoryVersion, $0.newestVersion] }
         compare("the calendar", \.calendar)
+        if other.blocks.rows != blocks.rows { return first ?? "its blocks are different" }
         compare("the open days and the newest one") { $0.openDays.map(\.day) + [$0.newestDay] }
         compare("the windows") { [$0.windows.open, $0.windows.settled, $0.closedThrough, $0.settledThrough] }
         compare("the number of reservations", \.reservations.count)

@@ -204,6 +204,7 @@ struct RecordRule {
         if accounts[debtor].currency != record.currency || accounts[creditor].currency != record.currency {
             return .currencyNotAccepted
         }
+        if model.blocks.stops(record) { return .blockedByAuthority }
         var cap: Cap?
         if instructing != debtor, let (row, scope) = model.permission(of: instructing, over: debtor) {
             let (permission, amount) = (model.permissions.base[row], record.amount)

@@ -85,6 +85,10 @@ extension ShardModel {
             _ = try reader.take(8, "a permission's version")
             upsert(try reader.permission())
         }
+        for number in 0..<(try reader.count("blocks", atMost: Limits.maximumBlocks)) {
+            let block = try reader.block()
+            if block.scope != .lifted { blocks.put(block, in: number) }
+        }
         assignCells()
     }
 

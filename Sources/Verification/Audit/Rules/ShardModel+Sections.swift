@@ -56,8 +56,9 @@ extension ShardModel {
             switch item {
             case .participant(let one): if upsert(one) { added = true }
             case .permission(let one): upsert(one)
+            case .blockRow(let number, let block): blocks.put(block, in: number)
             // Every page contains the whole calendar, and none contains a merchant. A default is in its participant.
-            case .calendar, .merchant, .defaulted, .profile: break
+            case .calendar, .merchant, .defaulted, .profile, .block: break
             }
         }
         if added { assignCells() }

@@ -123,6 +123,7 @@ final class ShardModel {
     var onePermissions = RowMap()
     var classPermissions = RowMap()
     let permissions = Column<Permission>()
+    var blocks = BlockList()
 
     // Days
     var openDays: [Day] = []

@@ -1,0 +1,146 @@
+import ClearingModel
+import Wire
+
+// A page can replace a record, but not delete one. So each block has a numbered row, and pages replace rows:
+//
+//     block K    row 0 = K
+//     lift K     row 0 is empty
+//     block L    row 0 = L        a shard that has missed the empty row still loses K
+//
+// So there are never more rows than there were blocks at one time.
+
+/// A row of the table of blocks, as a page has it. The block of an empty row is `blank`.
+package struct BlockRow: WireStruct, Hashable {
+    package var number: Int
+    package var block: AccountBlock
+
+    package init(number: Int, block: AccountBlock) {
+        self.number = number
+        self.block = block
+    }
+
+    package static let blank = BlockRow(number: 0, block: .blank)
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.count(&number, "row of a block", atMost: Limits.maximumBlocks - 1)
+        try coder.field(&block)
+    }
+}
+
+/// The blocked accounts. The directory has them, and so has every shard, because any shard may pay any account.
+final class BlockTable {
+    struct Key: Hashable {
+        let participant: ParticipantID
+        let account: UInt64
+    }
+
+    private(set) var rows: [AccountBlock] = []
+    /// Clients choose tokens, but the standard library hashes them with a random key. Nothing depends on the order.
+    private var numbers: [Key: Int] = [:]
+
+    /// Without empty rows.
+    var count: Int { numbers.count }
+
+    func row(of key: Key) -> Int? { numbers[key] }
+
+    func store(_ row: BlockRow) {
+        while rows.count <= row.number { rows.append(.blank) }
+        empty(row.number)
+        guard row.block.scope != .lifted else { return }
+        // The account may have had another row before, whose change comes with a later page.
+        if let earlier = numbers[row.block.key] { empty(earlier) }
+        rows[row.number] = row.block
+        numbers[row.block.key] = row.number
+    }
+
+    private func empty(_ number: Int) {
+        if rows[number].scope != .lifted { numbers[rows[number].key] = nil }
+        rows[number] = .blank
+    }
+
+    private func scope(_ participant: ParticipantID, _ account: UInt64) -> AccountBlock.Scope {
+        numbers[Key(participant: participant, account: account)].map { rows[$0].scope } ?? .lifted
+    }
+
+    /// Whether a block stops this payment.
+    @inline(never)
+    func stops(_ record: RecordView) -> Bool {
+        let payment = record.instruction
+        guard scope(payment.id.debtor, payment.debtorAccount).stopsPaying || stopsPayee(of: payment) else {
+            return false
+        }
+        let isRefund = payment.kind == .refund
+        (isRefund ? RareEvent.refundPassedBlock : .paymentBlocked).happened()
+        return !isRefund
+    }
+
+    private func stopsPayee(of payment: Instruction) -> Bool {
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .payBlockedAccount { return false }
+        #endif
+        if scope(payment.creditor, payment.creditorAccount).stopsReceiving { return true }
+        // A source leg pays an FX provider, but has the token of the final payee.
+        guard let order = payment.order else { return false }
+        return scope(order.payee, payment.creditorAccount).stopsReceiving
+    }
+
+    // MARK: State of a shard
+
+    func encode(into writer: inout WireWriter) {
+        writer.u32(UInt32(rows.count))
+        for block in rows { block.encode(into: &writer) }
+    }
+
+    func restore(_ reader: inout WireReader) throws(WireError) {
+        for number in 0..<(try reader.count("blocks", atMost: Limits.maximumBlocks)) {
+            let block = try AccountBlock(decoding: &reader)
+            guard block.scope == .lifted ? block == .blank : row(of: block.key) == nil else {
+                throw .invalid(field: "block", value: UInt64(number))
+            }
+            store(BlockRow(number: number, block: block))
+        }
+        if count > 0 { RareEvent.blocksRestored.happened() }
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .forgetBlocks { (rows, numbers) = ([], [:]) }
+        #endif
+    }
+}
+
+extension AccountBlock {
+    var key: BlockTable.Key { BlockTable.Key(participant: participant, account: account) }
+}
+
+extension DirectoryLedger {
+    /// A new block takes the row that was emptied last. Lifting a block that does not exist changes no row.
+    func store(_ block: AccountBlock, _ version: DirectoryVersion) {
+        var number = blocks.row(of: block.key)
+        if number == nil {
+            guard block.scope != .lifted else { return }
+            number = emptyBlockRows.popLast()
+            if number != nil { RareEvent.blockRowReused.happened() }
+        }
+        store(BlockRow(number: number ?? blocks.rows.count, block: block), version)
+    }
+
+    func store(_ row: BlockRow, _ version: DirectoryVersion) {
+        blocks.store(row)
+        if row.block.scope == .lifted { emptyBlockRows.append(row.number) }
+        while blockVersions.count <= row.number { blockVersions.append(.zero) }
+        blockVersions[row.number] = version
+        history.append(Change(version: version, table: .blocks, position: row.number))
+    }
+
+    func blockRow(_ number: Int) -> Versioned<BlockRow> {
+        Versioned(version: blockVersions[number], record: BlockRow(number: number, block: blocks.rows[number]))
+    }
+
+    /// The cursor is a row, so a block that stays is listed once, whatever changes between two pages.
+    func listBlocks(_ request: DirectoryListRequest) -> DirectoryListReply {
+        var number = Int(min(request.cursor, UInt64(blocks.rows.count)))
+        var items: [DirectoryChange] = []
+        while number < blocks.rows.count, items.count < request.maximumItems {
+            if blocks.rows[number].scope != .lifted { items.append(.block(blocks.rows[number])) }
+            number += 1
+        }
+        return DirectoryListReply(version: version, next: number < blocks.rows.count ? UInt64(number) : 0, items: items)
+    }
+}
