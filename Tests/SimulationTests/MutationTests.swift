@@ -34,6 +34,7 @@ struct MutationTests {
         KnownBug(mutation: "acceptLate", seed: 2, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "restoreOlderSlot", seed: 1, foundBy: ["NodeStands"]),
         KnownBug(mutation: "closeWithoutStream", seed: 2, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "takeBackEarly", seed: 1, foundBy: ["NetPositions"]),
         KnownBug(mutation: "creditEarly", seed: 78, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "withdrawAvailable", seed: 1, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "forgetSponsored", seed: 1, foundBy: ["LedgerModel"]),

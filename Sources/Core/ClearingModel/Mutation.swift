@@ -35,6 +35,8 @@
         case closeWithoutStream
         /// A shard applies credits of a window before it has opened this window.
         case creditEarly
+        /// A restart of credits takes everything back in the first unclosed window. The audit's model agrees.
+        case takeBackEarly
         /// A withdrawal may take all of the participant's available liquidity.
         case withdrawAvailable
         /// A sponsor's due leaves out those that it sponsors.

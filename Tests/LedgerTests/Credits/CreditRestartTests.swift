@@ -47,6 +47,19 @@ struct CreditRestartTests {
         try world.expectOnlyKnownPayments()
     }
 
+    @Test("restarts without a loss move no money to another window, whatever is in flight", arguments: UInt64(1)...12)
+    func inFlight(seed: UInt64) throws {
+        var world = ForgetfulShards(seed: seed, count: 3)
+        for round in 0..<12 {
+            for _ in 0..<60 { world.step() }
+            world.restartCredits(of: round % 3)
+            try world.expectEqualRestores()
+        }
+        world.settleDown()
+        try world.expectOnlyKnownPayments()
+        #expect(world.unbalancedWindows.isEmpty)
+    }
+
     @Test("money of a lost payment is taken back in the first window that is not closed, and reported")
     func closedWindow() throws {
         let world = TwoShards(seed: 4)

@@ -157,6 +157,13 @@ struct ForgetfulShards {
         }
     }
 
+    /// The windows whose net positions do not sum to 0, with their sums.
+    var unbalancedWindows: [WindowID: Int128] {
+        let rows = Self.participants.flatMap { ledger(of: $0.id).position(of: $0.id).rows }
+        return Dictionary(rows.map { ($0.window, $0.postedCredits - $0.postedDebits) }, uniquingKeysWith: +)
+            .filter { $0.value != 0 }
+    }
+
     /// Compares the positions with the payments that the debtors' shards still know.
     func expectOnlyKnownPayments() throws {
         var wanted: [ParticipantID: Int128] = [:]
@@ -173,6 +180,10 @@ struct ForgetfulShards {
             let available = group.reduce(Int128(Self.netDebitCap)) { $0 + wanted[$1, default: 0] }
             #expect(position.available == available, "participant \(id)")
         }
+        try expectEqualRestores()
+    }
+
+    func expectEqualRestores() throws {
         for driver in shards {
             let content = driver.ledger.encodeWhole()
             let restored = try CheckpointTests.restored(driver, state: content.state, deltas: content.index)

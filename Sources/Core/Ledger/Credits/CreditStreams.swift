@@ -97,6 +97,9 @@ struct IncomingStream {
     var halt = StreamHalt.running
     /// What this shard has credited to its participants, by `Account.fundsRow`.
     var received = CreditSums()
+    /// The parts of `received` that are booked after the first unclosed window. Usually there are none, except for a
+    /// moment after a cut-off.
+    var ahead: [WindowID: CreditSums] = [:]
 
     /// The first batch after a restart has arrived.
     mutating func beginAgain(_ restart: UInt32) {

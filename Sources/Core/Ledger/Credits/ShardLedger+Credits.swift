@@ -152,7 +152,9 @@ extension ShardLedger {
 
     private func credit(_ line: CreditLine, from source: Int, in window: WindowID) {
         let slot = accounts.slot(of: line.participant)!
-        incoming[source].received[Int(accounts.rows[slot].fundsRow)] += line
+        let row = Int(accounts.rows[slot].fundsRow)
+        incoming[source].received[row] += line
+        if window > closedThrough.next { incoming[source].ahead[window, default: CreditSums()][row] += line }
         // After a restart, the source may send credits of a window that is closed here.
         book(Int128(line.amount), for: slot, in: max(window, closedThrough.next)) { $0.add(line) }
     }

@@ -85,9 +85,8 @@ extension ShardLedger {
         ParticipantID(accounts.rows[Int(accounts.funds[row].slot)].id)
     }
 
-    /// What this shard has credited from another shard, ascending by participant. O(participants of this shard).
-    private func receivedTotals(from source: Int) -> [CreditTotal] {
-        let received = incoming[source].received
+    /// What this shard has credited, ascending by participant. O(participants of this shard).
+    private func totals(of received: CreditSums) -> [CreditTotal] {
         guard !received.isEmpty else { return [] }
         return Self.withoutZeros(
             (0..<accounts.funds.count).map { CreditTotal(participant: participant(inRow: $0), sum: received[$0]) })
@@ -95,10 +94,14 @@ extension ShardLedger {
 
     /// Applies a batch of totals: afterwards, this shard has credited to the covered participants what the source has
     /// paid to them. The source is right, because only the source knows the ids of the payments.
+    ///
+    /// What is too much are the newest credits: the source has lost them, or will send them again. Each is taken back
+    /// in its own window, unless that is closed. Otherwise two windows would not sum to 0, and could never be settled.
     func correct(by batch: CreditBatch, _ lines: [CreditLine]) {
         let source = Int(batch.source.rawValue)
         let (reported, through) = (incoming[source].notifiedThrough, batch.notifiedThrough)
         var correction = CreditCorrection(source: batch.source)
+        let newestFirst = incoming[source].ahead.keys.sorted(by: >)
         for row in 0..<accounts.funds.count {
             let participant = participant(inRow: row)
             guard participant > reported, participant <= through else { continue }
@@ -107,25 +110,46 @@ extension ShardLedger {
             let (old, new) = (incoming[source].received[row], isPaid ? lines[position].sum : CreditSum())
             guard old != new else { continue }
             incoming[source].received[row] = new
-            let change = Int128(new.amount) - Int128(old.amount)
-            book(change, for: Int(accounts.funds[row].slot), in: closedThrough.next) { $0.correct(old, to: new) }
-            correction.add(change)
+            var total = old
+            for window in newestFirst {
+                #if SUANPAN_MUTATIONS
+                    if Mutation.active == .takeBackEarly { break }
+                #endif
+                let before = total
+                total.lower(towards: new, using: &incoming[source].ahead[window]![row])
+                correct(row, from: before, to: total, in: window)
+            }
+            correct(row, from: total, to: new, in: closedThrough.next)
+            correction.add(Int128(new.amount) - Int128(old.amount))
         }
         incoming[source].notifiedThrough = through
         if correction.participants > 0 { corrections.append(correction) }
+    }
+
+    private func correct(_ row: Int, from old: CreditSum, to new: CreditSum, in window: WindowID) {
+        let change = Int128(new.amount) - Int128(old.amount)
+        book(change, for: Int(accounts.funds[row].slot), in: window) { $0.correct(old, to: new) }
     }
 }
 
 // MARK: - State
 
 extension ShardLedger {
+    /// The windows after the first unclosed one, through the open one.
+    private var laterWindows: [WindowID] {
+        (closedThrough.next.rawValue..<windowState.open.rawValue).map { WindowID($0).next }
+    }
+
     func encodeTotals(_ writer: inout WireWriter, with other: Int) {
         writer.id(outgoing[other].notifiedThrough)
         writer.id(incoming[other].notifiedThrough)
-        for totals in [sentTotals(to: other), receivedTotals(from: other)] {
+        func encode(_ totals: [CreditTotal]) {
             writer.u32(UInt32(totals.count))
             for total in totals { total.encode(into: &writer) }
         }
+        encode(sentTotals(to: other))
+        encode(totals(of: incoming[other].received))
+        for window in laterWindows { encode(totals(of: incoming[other].ahead[window] ?? CreditSums())) }
     }
 
     func restoreTotals(_ reader: inout WireReader, with other: Int) throws(WireError) {
@@ -141,14 +165,21 @@ extension ShardLedger {
             }
             sent[Int(account.cell)] = total.sum
         }
+        incoming[other].received = try restoreReceived(&reader)
+        for window in laterWindows { incoming[other].ahead[window] = try restoreReceived(&reader) }
+    }
+
+    private func restoreReceived(_ reader: inout WireReader) throws(WireError) -> CreditSums {
+        var (totals, received) = ([CreditTotal](), CreditSums())
         try reader.list(&totals, "received totals", atMost: Limits.maximumParticipants)
         for total in totals {
             let slot = try known(total.participant)
             let row = Int(accounts.rows[slot].fundsRow)
-            guard row >= 0, incoming[other].received[row] == CreditSum() else {
+            guard row >= 0, received[row] == CreditSum() else {
                 throw .invalid(field: "received total", value: UInt64(total.participant.rawValue))
             }
-            incoming[other].received[row] = total.sum
+            received[row] = total.sum
         }
+        return received
     }
 }

@@ -104,6 +104,7 @@ extension ShardLedger {
         reports.append(report)
         if reports.count > Limits.keptReports { reports.removeFirst() }
         closedThrough = window
+        for source in incoming.indices { incoming[source].ahead[window.next] = nil }
         mix(report.hash)
     }
 

@@ -27,7 +27,8 @@ extension ShardModel {
         else { return halt(from: source, "batch \(batch.cursor.name) does not continue batch \(cursor.name)") }
         guard batch.directoryVersion <= directoryVersion, batch.window <= windows.open else { return }
         if isRestart {
-            incoming[source] = Incoming(cursor: cursor, totals: incoming[source].totals, notifiedThrough: 0)
+            incoming[source] = Incoming(
+                cursor: cursor, totals: incoming[source].totals, ahead: incoming[source].ahead, notifiedThrough: 0)
             streams.begin(from: source, to: shard, applied: cursor.number)
         }
         book(batch)
@@ -59,6 +60,7 @@ extension ShardModel {
         } else {
             for row in batch.rows {
                 incoming[source].totals.add(row)
+                if window > closedThrough.next { incoming[source].ahead[window, default: CreditTotals()].add(row) }
                 change(row.participant, in: window) { $0.credit(row.amount, payments: row.payments) }
             }
             incoming[source].completeThrough = batch.completeThrough

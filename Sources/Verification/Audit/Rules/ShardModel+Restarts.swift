@@ -42,7 +42,7 @@ extension ShardModel {
     }
 
     /// Takes over the totals that the source sends. If this shard has credited something else, the difference is booked
-    /// in `window`.
+    /// in `window`, as far as it is not taken back in later ones.
     func correct(_ batch: BatchBytes, in window: WindowID) {
         let source = batch.source
         var reported = CreditTotals()
@@ -54,7 +54,8 @@ extension ShardModel {
         for participant in Set(rows.map(\.participant)).sorted() where participant <= batch.notifiedThrough {
             let (old, new) = (credited[participant], reported[participant])
             guard new != old else { continue }
-            change(participant, in: window) { $0.correct(from: old, to: new) }
+            let rest = takeBackAhead(from: old, to: new, source: source)
+            change(participant, in: window) { $0.correct(from: rest, to: new) }
             incoming[source].totals[participant] = new
             if new.amount >= old.amount {
                 added += new.amount - old.amount
@@ -68,6 +69,27 @@ extension ShardModel {
         findings.note(
             "\(place): restart \(batch.cursor.restart) of the credits from shard \(source) corrects window \(window): "
                 + "\(added) minor units added, \(taken) taken back")
+    }
+
+    /// Takes an excess back from the windows after the first unclosed one, the latest first. Returns what is left of
+    /// the old total.
+    private func takeBackAhead(from old: CreditRow, to new: CreditRow, source: Int) -> CreditRow {
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .takeBackEarly { return old }
+        #endif
+        var rest = old
+        for (window, var totals) in incoming[source].ahead.sorted(by: { $0.key > $1.key }) {
+            var taken = totals[old.participant]
+            taken.amount = rest.amount > new.amount ? min(taken.amount, rest.amount - new.amount) : 0
+            taken.payments = rest.payments > new.payments ? min(taken.payments, rest.payments - new.payments) : 0
+            let before = rest
+            rest.amount -= taken.amount
+            rest.payments -= taken.payments
+            change(old.participant, in: window) { $0.correct(from: before, to: rest) }
+            totals.remove(taken)
+            incoming[source].ahead[window] = totals == CreditTotals() ? nil : totals
+        }
+        return rest
     }
 
     /// Money was taken back from a participant. It and its sponsor may now owe more than their net debit caps allow.

@@ -213,6 +213,10 @@ extension ShardModel {
             incoming[other].notifiedThrough = try reader.take()
             outgoing[other].totals = try reader.creditTotals()
             incoming[other].totals = try reader.creditTotals()
+            for earlier in closedThrough.next.rawValue..<windows.open.rawValue {
+                let totals = try reader.creditTotals()
+                if totals != CreditTotals() { incoming[other].ahead[WindowID(earlier + 1)] = totals }
+            }
             for total in outgoing[other].totals.rows() + incoming[other].totals.rows() {
                 _ = try known(total.participant)
             }

@@ -77,6 +77,7 @@ extension ShardModel {
     /// Adds the report of the next closed window.
     func keep(_ report: ReplayedReport) {
         closedThrough = report.window
+        for source in incoming.indices { incoming[source].ahead[closedThrough.next] = nil }
         reports.append(report)
         if reports.count > Limits.keptReports { reports.removeFirst() }
         for line in report.rows {

@@ -80,6 +80,8 @@ final class ShardModel {
         var isHalted = false
         /// All batches so far have credited this.
         var totals = CreditTotals()
+        /// The parts of it in each window after the first unclosed one. None of them is empty.
+        var ahead: [WindowID: CreditTotals] = [:]
         /// As in `Outgoing`.
         var notifiedThrough = UInt32.max
     }
