@@ -51,6 +51,8 @@ struct MutationTests {
         KnownBug(mutation: "reuseIdentifiers", seed: 3, foundBy: ["IdentifiersStay"]),
         KnownBug(mutation: "settleWithoutBooking", seed: 1, foundBy: ["SettledOnce"]),
         KnownBug(mutation: "collectTwice", seed: 1, foundBy: ["MoneyAtCentralBank"]),
+        KnownBug(mutation: "forgetBlocks", seed: 4, foundBy: ["EqualStates", "LedgerModel", "NodeStands"]),
+        KnownBug(mutation: "payBlockedAccount", seed: 4, foundBy: ["BlocksHold"]),
     ]
 
     /// A change of the world moves the seed: the search begins at the one written down, which saves time, and goes on

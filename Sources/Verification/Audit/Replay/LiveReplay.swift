@@ -142,6 +142,14 @@ package final class LiveReplay {
         model(shard).missingRight(of: payment)
     }
 
+    /// All changes of blocks up to the directory version that a shard has, oldest first; `nil` = its copy of the
+    /// directory is not complete.
+    package func blockChanges(knownTo shard: ShardID) -> [AccountBlock]? {
+        let model = model(shard)
+        guard model.directoryCursor == model.directoryVersion else { return nil }
+        return directory.blockChanges.prefix { $0.version <= model.directoryVersion }.map(\.block)
+    }
+
     /// The business days that are open in a shard, in ascending order.
     package func openDays(of shard: ShardID) -> [BusinessDay] { model(shard).openDays.map { BusinessDay($0.day) } }
 

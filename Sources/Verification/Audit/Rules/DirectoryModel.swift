@@ -17,6 +17,8 @@ final class DirectoryModel {
     private var blocks = BlockList()
     /// The rows of lifted blocks, by the version that emptied them.
     private var emptyRows: [Int] = []
+    /// The changes of blocks as the operators sent them, since the replay began.
+    private(set) var blockChanges: [(version: UInt64, block: AccountBlock)] = []
     /// Merchants have no versions, and are on no page.
     private var merchants: Set<MerchantID> = []
     /// Every BIC and member id that a profile ever had, with the currency, and its participant. Profiles have no
@@ -139,6 +141,7 @@ final class DirectoryModel {
 
     /// Changes the row of a block, and returns it; `nil` if the change lifts a block that does not exist.
     private func place(_ change: AccountBlock) -> DirectoryItem? {
+        blockChanges.append((version, change))
         let block = change.scope == .lifted ? nil : change
         let own = blocks.numbers[DirectoryItem.block(change).key]
         guard own != nil || block != nil else { return nil }

@@ -46,6 +46,7 @@ struct SimulatedOperator {
         for bank in Self.waryBanks { changes.append(permission(over: bank)) }
         if parameters.hasHostile { changes += HostileParticipant.victims.map { Self.hostile(over: $0, .active) } }
         changes.append(merchant())
+        if parameters.hasBlocks { changeBlocks() }
     }
 
     /// These banks decide for themselves what the first participant may debit.
@@ -107,6 +108,18 @@ struct SimulatedOperator {
             ParticipantProfile(
                 participant: id, name: "银行 \(id)", bic: bic, clearingSystem: member.isEmpty ? "" : "CNAPS",
                 memberID: member))
+    }
+
+    /// Blocks a few accounts of the participants that pay most, or lifts their blocks. Often a new block takes the row
+    /// of a lifted one before any shard has seen it empty.
+    mutating func changeBlocks() {
+        for _ in 0...random.below(5) {
+            let participant = random.oneIn(9) ? parameters.indirect : ParticipantID(UInt32(random.within(1...8)))
+            let block = AccountBlock(
+                participant: participant, account: random.within(1...WorldParameters.accounts),
+                scope: random.oneIn(2) ? .lifted : random.pick([.paying, .receiving, .both]))
+            changes.append(.block(block))
+        }
     }
 
     /// One change during operation: a bank gives another permission; a merchant changes; or a participant gets another
@@ -177,6 +190,11 @@ extension World {
             simulatedOperator.random.oneIn(3)
         {
             simulatedOperator.changes.append(simulatedOperator.profile())
+        }
+        if simulatedOperator.isChanging, parameters.hasBlocks, simulatedOperator.changes.isEmpty,
+            simulatedOperator.random.oneIn(5)
+        {
+            simulatedOperator.changeBlocks()
         }
         if simulatedOperator.isRestoring, simulatedOperator.changes.isEmpty, simulatedOperator.random.oneIn(5) {
             simulatedOperator.changes.append(.participant(simulatedOperator.anyone()))

@@ -222,6 +222,11 @@ struct SimulatedWorkload {
         var payment = Instruction(
             id: id, kind: kind, amount: amount, currency: parameters.currency(of: debtor), creditor: creditor)
         payment.acceptBy = acceptBy
+        // In the liveness phase every shard must accept payments, and the blocks stay.
+        if parameters.hasBlocks, !isSettling {
+            payment.debtorAccount = random.within(0...WorldParameters.accounts)
+            payment.creditorAccount = random.within(0...WorldParameters.accounts)
+        }
         ask(&payment)
         if payment.authorisedBy == .debtor, random.oneIn(10) { sign(&payment) }
         return payment

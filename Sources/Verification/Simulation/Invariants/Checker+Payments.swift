@@ -7,6 +7,7 @@ extension Checker {
     /// - Parameter first: the ordinal of the entry's first record.
     func checkRecords(of shard: ShardID, from first: Ordinal) {
         let (window, end) = (replay.windows(of: shard).open, replay.nextOrdinal(of: shard))
+        let blockChanges = replay.blockChanges(knownTo: shard)
         var ordinal = first
         while ordinal < end, violation == nil {
             if let (record, decision) = replay.decided(ordinal, in: shard) {
@@ -15,6 +16,7 @@ extension Checker {
                     let closed = reports.closedThrough
                     report(ClosedWindows.self, closedWindows.accepted(record, in: window, closed: closed))
                 }
+                report(BlocksHold.self, blocksHold.decided(record, decision.outcome, changes: blockChanges))
                 checkProduct(of: record, decision.outcome)
             }
             ordinal = ordinal.next

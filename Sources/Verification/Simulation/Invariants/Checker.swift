@@ -75,6 +75,7 @@ package final class Checker {
     var onlyPartiesLearn = OnlyPartiesLearn()
     var rightsAtAcceptance = RightsAtAcceptance()
     var identifiersStay = IdentifiersStay()
+    var blocksHold = BlocksHold()
 
     /// - Parameters:
     ///   - fingerprintMask: the same as in the cluster's `LedgerOptions`.
@@ -108,6 +109,7 @@ package final class Checker {
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
+            blocksHold,
         ]
         return Coverage(rows: (invariants + products.all).map { $0.coverage })
     }

@@ -52,6 +52,8 @@ package struct WorldParameters: Sendable {
     package var hasFetches = false
     /// Whether wallets race for the bills of a merchant.
     package var hasBills = false
+    /// Whether payments name accounts, and operators block some of them and lift the blocks again.
+    package var hasBlocks = false
     /// While this many bytes wait for a subscriber, it gets nothing more.
     var feedWindow = 4_096
     /// Number of old records that a node looks at for subscribers in a tick.
@@ -133,6 +135,7 @@ package struct WorldParameters: Sendable {
         it.hasFetches = random.oneIn(2)
         // The seeds that find the other known bugs are not among these, so they keep their worlds.
         it.hasBills = [4, 7].contains(seed % 8)
+        it.hasBlocks = [0, 4].contains(seed % 7)
         var clockRandom = SeededRandom(seed: seed ^ 0xC10C_BAC4)
         if clockRandom.oneIn(3) { it.faultKinds.append(.clocksBack) }
         if clockRandom.oneIn(6) { it.faultKinds.append(.clocksWrongAtStart) }
@@ -147,6 +150,9 @@ package struct WorldParameters: Sendable {
 
     /// A participant that pays with the money of participant 3.
     var indirect: ParticipantID { ParticipantID(1 << 20 | 3) }
+
+    /// In a world with blocks, each participant has the accounts from 1 to this.
+    static let accounts: UInt64 = 2
 
     /// The settlement agent. It makes no payments.
     var agent: ParticipantID { ParticipantID(1_000) }
@@ -183,6 +189,7 @@ package struct WorldParameters: Sendable {
         if hasProfiles { parts.append("profiles") }
         if hasFetches { parts.append("fetches") }
         if hasBills { parts.append("bills") }
+        if hasBlocks { parts.append("blocks") }
         if isPrefunded { parts.append("prefunded") }
         if hasTwoCurrencies { parts.append("two currencies") }
         if restartsCredits { parts.append("restarts of credits") }
