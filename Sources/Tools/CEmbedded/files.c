@@ -37,6 +37,24 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/monitoring/prometheus.yml"
     NEXT("oversight/views/duckdb.sql")
 #embed "../../../cluster/oversight/views/duckdb.sql"
+    NEXT("oversight/reports/activity.sql")
+#embed "../../../cluster/oversight/reports/activity.sql"
+    NEXT("oversight/reports/agreements.sql")
+#embed "../../../cluster/oversight/reports/agreements.sql"
+    NEXT("oversight/reports/cross-border.sql")
+#embed "../../../cluster/oversight/reports/cross-border.sql"
+    NEXT("oversight/reports/large-values.sql")
+#embed "../../../cluster/oversight/reports/large-values.sql"
+    NEXT("oversight/reports/recoveries.sql")
+#embed "../../../cluster/oversight/reports/recoveries.sql"
+    NEXT("oversight/reports/rejections.sql")
+#embed "../../../cluster/oversight/reports/rejections.sql"
+    NEXT("oversight/reports/reserves.sql")
+#embed "../../../cluster/oversight/reports/reserves.sql"
+    NEXT("oversight/reports/success.sql")
+#embed "../../../cluster/oversight/reports/success.sql"
+    NEXT("oversight/trace.sql")
+#embed "../../../cluster/oversight/trace.sql"
     NEXT("scenarios/all-nodes-killed.yaml")
 #embed "../../../cluster/scenarios/all-nodes-killed.yaml"
     NEXT("scenarios/asymmetric-partition.yaml")

@@ -43,6 +43,9 @@ extension Page {
         td:has(> .bars) { vertical-align: middle }
         .number { text-align: right }
         .number:last-child { padding-right: 0 }
+        .wide { margin-top: 12px; overflow-x: auto }
+        .wide td { white-space: nowrap }
+        .drawn { width: 160px; padding: 5px 0 5px 16px }
 
         .plot { padding-left: 116px }
         .chart { display: block; width: 100%; overflow: visible }
@@ -80,6 +83,9 @@ extension Page {
         path.quiet { stroke-width: 2 }
         path.busy { stroke-width: 6 }
         path.still { stroke-dasharray: 3 2 }
+        path.link { stroke-linecap: butt; stroke-opacity: .45 }
+        path.link:hover { stroke-opacity: 1 }
+        .box { fill: var(--page); stroke: var(--colour) }
         .key { margin-left: 14px; color: var(--soft); font-weight: 400; white-space: nowrap }
         .key::before { content: ''; display: inline-block; width: 14px; height: 2px; margin-right: 5px;
           vertical-align: middle; background: var(--colour) }

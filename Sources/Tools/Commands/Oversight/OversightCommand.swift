@@ -7,5 +7,5 @@ struct OversightCommand: ParsableCommand {
             Example:
               suanpan oversight export --once
             """,
-        subcommands: [])
+        subcommands: [OversightTrace.self, OversightReport.self])
 }

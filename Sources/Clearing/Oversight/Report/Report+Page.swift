@@ -1,0 +1,149 @@
+import ClearingModel
+import Reports
+import Text
+
+extension Report {
+    /// The CSV files have all rows.
+    private static let shownRows = 10
+    /// The columns that a section draws as bars beside its rows.
+    private static let bars = [
+        "reserves": ["owedMinorUnits", "heldMinorUnits"], "success": ["accepted", "rejected"],
+        "rejections": ["rejected"], "recoveries": ["recovered", "failed"], "agreements": ["signed"],
+    ]
+
+    package func html(trace: Trace?) -> String {
+        let numbers: [Markup] = figures.map { "<div><b>\($0.value)</b><span class='soft'>\($0.name)</span></div>" }
+        let notes = Page.paragraphs(warnings.map { "Incomplete: \($0)" }, look: "lead bad")
+        let body: Markup = """
+            <h1>Oversight report</h1>
+            <p class='soft'>\(coverage). Times are in UTC.</p>
+            \(notes)<div class='figures'>\(numbers)</div>
+            \(trace?.markup ?? "")\(sections.map { $0.name == "activity" ? Self.charts($0) : Self.table($0) })
+            """
+        return Page(title: "Oversight report", body: body).html
+    }
+
+    private static func charts(_ section: Section) -> Markup {
+        let times = section["unixTime"].compactMap { Double($0) }
+        guard let start = times.first, let step = section["seconds"].first.flatMap({ Double($0) }) else { return "" }
+        let span = Double(times.count) * step
+        let axis = Axis(.linear(to: span, parts: 6)) {
+            let time = WallTime(milliseconds: UInt64((start + $0) * 1_000))
+            return span > 86_400 ? time.minute : String(time.timeOfDay.prefix(span < 6 ? 10 : 8))
+        }
+        let charts = [("accepted", Series.Look.area), ("rejected", .orange)].map { column, look in
+            let rates = section[column].map { (Double($0) ?? 0) / step }
+            let points = zip(times, rates).flatMap { [Series.Point($0 - start, $1), .init($0 - start + step, $1)] }
+            var chart = Chart(
+                "Payments per second", [Series(column, look, points)], on: axis,
+                scale: .linear(to: 1.1 * (rates.max() ?? 1), parts: 3)
+            ) { $0 < 10 ? $0.plain : Readable.whole($0) }
+            chart.height = 90
+            return chart.markup
+        }
+        return Page.plot(section.title, note: section.note, charts + [axis.labels])
+    }
+
+    private static func table(_ section: Section) -> Markup {
+        let head: Markup = "<h2>\(section.title)</h2>\n<p class='soft'>\(section.note)</p>\n"
+        guard !section.rows.isEmpty else { return "\(head)<p>None.</p>\n" }
+        // Every institution that is not covered needs attention.
+        let urgent = section.name == "reserves" ? section["finding"].count { $0 != "covered" } : 0
+        let shown = section.rows.prefix(max(shownRows, urgent))
+        var header = section.columns.map { Markup.cell("th", heading(of: $0), isNumber: isNumber($0, in: section)) }
+        var rows = shown.map { cells($0, of: section) }
+        if let drawn = bars[section.name] {
+            let looks: [Bars.Look] = [.blue, .orange]
+            let values = drawn.map { section[$0].prefix(shown.count).map { Double($0) ?? 0 } }
+            let (low, high) = (min(values.joined().min() ?? 0, 0), values.joined().max() ?? 1)
+            let keys: [Markup] = zip(drawn, looks).map {
+                "<span class='key \($1.rawValue)'>\(Self.heading(of: $0))</span> "
+            }
+            header.append("<th class='drawn'>\(keys)</th>")
+            for row in rows.indices {
+                let bars = Bars(zip(values, looks).map { ($0[row], $1) }, from: low, to: high)
+                rows[row].append("<td class='drawn'>\(bars.markup)</td>")
+            }
+        }
+        let more = "The first \(shown.count) of \(section.rows.count.grouped) rows. \(section.name).csv has all."
+        let rest = Page.paragraphs(shown.count < section.rows.count ? [more] : [], look: "soft")
+        return "\(head)\(Markup.table([header] + rows))\(rest)"
+    }
+
+    /// `shortfallMinorUnits` becomes `shortfall`, and `debtorAccount` becomes `debtor account`.
+    private static func heading(of column: String) -> String {
+        column.replacing("MinorUnits", with: "").map { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.joined()
+    }
+
+    /// Ids and tokens consist of digits too.
+    private static func isNumber(_ column: String, in section: Section) -> Bool {
+        if ["participant", "name", "debtor", "creditor"].contains(column) || column.hasSuffix("Account") {
+            return false
+        }
+        return section.rows.prefix(shownRows).allSatisfy { row in
+            zip(section.columns, row).allSatisfy { $0 != column || $1.isEmpty || Double($1) != nil }
+        }
+    }
+
+    private static func cells(_ row: [String], of section: Section) -> [Markup] {
+        var currency: UInt16 = 0
+        return zip(section.columns, row).map { column, text in
+            if column.lowercased().hasSuffix("currency") { currency = CurrencyCode(text: text)?.number ?? 0 }
+            if column == "finding" {
+                return "<td class='\(text == "covered" ? "good" : text == "shortfall" ? "bad" : "doubt")'>\(text)</td>"
+            }
+            let isNumber = isNumber(column, in: section)
+            guard isNumber, let number = Int128(text) else { return .cell("td", text, isNumber: isNumber) }
+            let isMoney = column.hasSuffix("MinorUnits")
+            return .cell("td", isMoney ? Money(number, currency: currency).number : number.grouped, isNumber: true)
+        }
+    }
+}
+
+extension Markup {
+    fileprivate static func cell(_ tag: String, _ text: String, isNumber: Bool) -> Markup {
+        "<\(tag) class='\(isNumber ? "number" : "")'>\(text)</\(tag)>"
+    }
+
+    /// A table that is wider than the page scrolls by itself.
+    fileprivate static func table(_ rows: [[Markup]]) -> Markup {
+        let lines: [Markup] = rows.map { "<tr>\($0)</tr>\n" }
+        return "<div class='wide'><table>\n\(lines)</table></div>\n"
+    }
+}
+
+extension Trace {
+    /// The stolen payments' accounts stand in the first column, and each hop has one more.
+    fileprivate var markup: Markup {
+        var flows = Flows { "\($0.counted("more account"))" }
+        func name(_ place: Place) -> String {
+            "\(place.participant) · \(place.account == 0 ? "no account" : "\(place.account)")"
+        }
+        for step in stolen {
+            flows.add(.init(id: "payer \(name(step.payer))", column: 0, title: name(step.payer), text: "payer"))
+        }
+        for one in accounts {
+            let left = "\(money(one.mayBeLeft).number) \(one.isFollowed ? "may be left" : "not followed")"
+            let text = one.mayBeLeft > 0 ? left : "all passed on"
+            flows.add(
+                .init(
+                    id: name(one.place), column: one.hop + 1, title: name(one.place), text: text,
+                    isMarked: one.mayBeLeft > 0))
+        }
+        for step in payments {
+            flows.link(
+                (step.hop == 0 ? "payer " : "") + name(step.payer),
+                to: (step.isReturn ? "payer " : "") + name(step.payee),
+                weight: Double(step.traced), text: "\(step.id): \(money(step.traced))")
+        }
+        return """
+            <h2>Trace</h2>
+            <p class='lead'>\(summary).</p>
+            \(Page.paragraphs(warnings.map { "Incomplete: \($0)" }, look: "bad"))\
+            <p class='soft'>A box is a participant and an account's token. Money flows from left to right, and back \
+            along dashed lines. The width of a line shows the amount.</p>
+            <div class='wide'>\(flows.markup)</div>
+
+            """
+    }
+}

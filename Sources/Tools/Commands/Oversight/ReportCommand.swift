@@ -1,0 +1,53 @@
+import ArgumentParser
+import ClearingModel
+import GatewayModel
+import LocalCluster
+import Oversight
+import Text
+
+struct OversightReport: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "report", abstract: "Write the regulator's reports, as CSV files and as one HTML page.",
+        discussion: """
+            They show reserves, large values, cross-border flows, the success rate, rejections, recovered purchases \
+            and signed agreements. Payment institutions declare what they owe their customers in CSV files, with the \
+            columns participant, day, currency and owedDecimal. Put these into the archive's folder 'declarations'.
+
+            Exit code 1: the report is written, but lacks a window, or a declaration that has an error.
+
+            Example:
+              suanpan oversight report --out report
+            """)
+    @OptionGroup var archive: ArchiveOptions
+    @Option(help: "The folder for the files.", completion: .directory) var out = "report"
+    @Option(help: "Only this business day, as YYYYMMDD (default: all).") var day: BusinessDay?
+    @Option(help: ArgumentHelp("Draw the trace of this stolen payment. Repeat it for more.", valueName: "id"))
+    var trace: [PaymentID] = []
+    @OptionGroup(title: "Trace") var bounds: TraceOptions
+    @OptionGroup var output: OutputOptions
+
+    private struct Result: Encodable {
+        let page: String
+        let gaps: [Gap]
+        let declarationErrors: [String]
+        /// By the name of the CSV file.
+        let rows: [String: Int]
+    }
+
+    func run() async throws {
+        let archive = try Archive(folder: archive.folder)
+        let trace = trace.isEmpty ? nil : try await bounds.trace(trace, in: archive)
+        try FileStore.makeDirectory(out)
+        let report = try await Report(of: archive, day: day)
+        for (name, csv) in report.csvFiles { try OutputFile.write(csv, to: "\(out)/\(name)") }
+        let result = Result(
+            page: "\(out)/report.html", gaps: report.gaps,
+            declarationErrors: report.declarations.errors.map(\.description),
+            rows: Dictionary(uniqueKeysWithValues: report.sections.map { ("\($0.name).csv", $0.rows.count) }))
+        try OutputFile.write(report.html(trace: trace), to: result.page)
+        let figures = Table(rows: report.figures.map { [$0.name, $0.value] }, right: [1])
+        let notes = report.warnings.map { "incomplete: \($0)" } + ["written: \(result.page), and CSV files beside it"]
+        output.render(result, text: "\(report.coverage)\n\n\(figures.text)\n" + notes.joined(separator: "\n"))
+        if !report.warnings.isEmpty { throw ExitCode(ExitStatus.failed) }
+    }
+}

@@ -1,0 +1,134 @@
+import ClearingModel
+import Foundation
+import Oversight
+import Testing
+import Wire
+
+/// Payments between accounts, one a second. Account `n` has the token `-n`, and belongs to bank `100 + n`.
+struct Transfers {
+    static let day = BusinessDay(year: 2026, month: 11, day: 23)!
+
+    private(set) var lines: [FeedLine] = []
+
+    @discardableResult
+    mutating func add(_ payment: Instruction, _ outcome: Outcome = .accepted, window: UInt32 = 1) -> Instruction {
+        lines.append(FeedLine(payment, outcome, second: Double(lines.count), window: window))
+        return payment
+    }
+
+    func id(_ debtor: UInt32, by instructing: UInt32? = nil, day: BusinessDay = day) -> TransactionID {
+        TransactionID(
+            debtor: ParticipantID(debtor), instructing: ParticipantID(instructing ?? debtor), day: day,
+            sequence: UInt64(lines.count + 1))
+    }
+
+    @discardableResult
+    mutating func pay(
+        _ amount: UInt64, from: UInt32, to: UInt32, _ outcome: Outcome = .accepted, window: UInt32 = 1
+    ) -> Instruction {
+        var payment = Instruction(
+            id: id(100 + from), kind: .gatewayPayment, amount: amount, currency: 156, creditor: ParticipantID(100 + to))
+        (payment.debtorAccount, payment.creditorAccount) = (0 &- UInt64(from), 0 &- UInt64(to))
+        return add(payment, outcome, window: window)
+    }
+}
+
+extension Archive {
+    func trace(
+        _ stolen: Instruction..., hops: Int = 100, seconds: Double = 1e6, minimum: Int64 = 0, payments: Int = 1_000
+    ) async throws -> Trace {
+        var trace = try await Trace(stolen.map(\.id), in: self)
+        try await trace.follow(
+            within: .init(hops: hops, seconds: seconds, minimum: minimum, payments: payments), in: self)
+        return trace
+    }
+}
+
+extension Trace {
+    /// What may be left, by the number of the account.
+    fileprivate var left: [Int64: Int64] {
+        Dictionary(uniqueKeysWithValues: accounts.filter { $0.mayBeLeft != 0 }.map { (-$0.account, $0.mayBeLeft) })
+    }
+
+    fileprivate var unfollowed: Set<Int64> { Set(accounts.filter { !$0.isFollowed }.map { -$0.account }) }
+}
+
+struct TraceTests {
+    /// The model goes through all payments in the order of time, and knows no hops. With six accounts, the money comes
+    /// back and meets itself all the time.
+    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    func agreesWithAModel(seed: UInt64) async throws {
+        var (random, transfers) = (SeededRandom(seed: seed), Transfers())
+        var (held, traced, stolen): ([Int64: Int64], [String: Int64], [Instruction]) = ([:], [:], [])
+        for index in 0..<60 {
+            let from = Int64(random.below(6))
+            let to = (from + 1 + Int64(random.below(5))) % 6
+            let (isStolen, isAccepted) = (index == 5 || index == 20, index % 7 != 0)
+            let amount = Int64(isStolen ? 1_500 : 1 + random.below(1_000))
+            let payment = transfers.pay(
+                UInt64(amount), from: UInt32(from + 1), to: UInt32(to + 1), isAccepted ? .accepted : .debitDeclined)
+            let part = isStolen ? amount : min(amount, held[from + 1, default: 0])
+            guard isAccepted, part > 0 else { continue }
+            if isStolen { stolen.append(payment) } else { held[from + 1]! -= part }
+            held[to + 1, default: 0] += part
+            traced["\(payment.id)"] = part
+        }
+        let trace = try await withArchive(transfers.lines) { try await $0.trace(stolen[0], stolen[1]) }
+        #expect(Dictionary(uniqueKeysWithValues: trace.payments.map { ($0.id, $0.traced) }) == traced)
+        #expect(trace.left == held.filter { $0.value != 0 })
+        #expect(traced.count > 10 && trace.left.values.reduce(0, +) == 3_000 && trace.unfollowed.isEmpty)
+    }
+
+    @Test func endsAtEachBoundAndSaysSo() async throws {
+        var transfers = Transfers()
+        transfers.pay(900, from: 2, to: 9)
+        let theft = transfers.pay(1_000, from: 1, to: 2)
+        transfers.pay(50, from: 2, to: 3)
+        transfers.pay(700, from: 2, to: 4)
+        transfers.pay(50, from: 3, to: 5)
+        transfers.pay(5_000, from: 4, to: 6)
+        let declined = transfers.pay(1, from: 1, to: 2, .debitDeclined)
+        try await withArchive(transfers.lines) { archive in
+            #expect(try await archive.trace(theft).left == [2: 250, 5: 50, 6: 700])
+            #expect(try await archive.trace(theft, seconds: 3).left == [2: 250, 5: 50, 4: 700])
+            let near = try await archive.trace(theft, hops: 1)
+            #expect(near.left == [2: 250, 3: 50, 4: 700] && near.unfollowed == [3, 4])
+            let large = try await archive.trace(theft, minimum: 51)
+            #expect(large.left == [2: 250, 3: 50, 6: 700] && large.unfollowed == [3])
+            let short = try await archive.trace(theft, payments: 2)
+            #expect(short.left == [2: 950, 3: 50] && short.unfollowed == [2, 3] && short.warnings.count == 1)
+            #expect(try await !archive.trace(theft, payments: 5).isCutShort)
+            await #expect(throws: OversightError.self) { try await archive.trace(theft, declined) }
+        }
+    }
+
+    /// Neither the victim nor the payee of an exchange may end up in a list of accounts to block.
+    @Test func endsAtARefundAndAtAnExchange() async throws {
+        var transfers = Transfers()
+        let theft = transfers.pay(1_000, from: 1, to: 2)
+        transfers.add(.refund(300, of: theft, id: transfers.id(102)))
+        transfers.pay(300, from: 1, to: 7)
+        let order = ExchangeOrder(amount: 50, payee: ParticipantID(108), provider: ParticipantID(301))
+        var leg = Instruction.sourceLeg(
+            transfers.id(102), paying: 400, currency: 156, to: ParticipantID(302), for: order)
+        (leg.debtorAccount, leg.creditorAccount) = (theft.creditorAccount, 8)
+        transfers.add(leg)
+        let trace = try await withArchive(transfers.lines) { try await $0.trace(theft) }
+        #expect(trace.refunded == 300 && trace.left == [2: 300, 0: 400] && trace.unfollowed == [0])
+        #expect(trace.holdersCSV == "participant,account,currency,mayBeLeftMinorUnits,gaps\n102,-2,CNY,300,\n")
+    }
+
+    @Test func aNoticeHasOnlyTheBanksOwnPart() async throws {
+        var transfers = Transfers()
+        let theft = transfers.pay(1_000, from: 1, to: 2)
+        transfers.pay(800, from: 2, to: 3)
+        transfers.pay(900, from: 3, to: 4)
+        let notices = try await withArchive(transfers.lines) { try await $0.trace(theft).notices }
+        #expect(notices.keys.map(\.rawValue).sorted() == [102, 103, 104])
+        #expect(
+            notices[ParticipantID(103)]?.split(separator: "\n").dropFirst() == [
+                "-3,0,102-102-20261123-2,2026-11-23T00:00:01.000Z,credit,102,CNY,800,800,",
+                "-3,0,103-103-20261123-3,2026-11-23T00:00:02.000Z,debit,104,CNY,900,800,",
+            ])
+    }
+}
