@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClearingModel
+import CommandSupport
 import GatewayModel
 import LocalCluster
 import Oversight
@@ -13,7 +14,7 @@ struct OversightReport: AsyncParsableCommand {
             and signed agreements. Payment institutions declare what they owe their customers in CSV files, with the \
             columns participant, day, currency and owedDecimal. Put these into the archive's folder 'declarations'.
 
-            Exit code 1: the report is written, but lacks a window, or a declaration that has an error.
+            Exit code 4: the report is written, but lacks a window, or a declaration that has an error.
 
             Example:
               suanpan oversight report --out report
@@ -48,6 +49,6 @@ struct OversightReport: AsyncParsableCommand {
         let figures = Table(rows: report.figures.map { [$0.name, $0.value] }, right: [1])
         let notes = report.warnings.map { "incomplete: \($0)" } + ["written: \(result.page), and CSV files beside it"]
         output.render(result, text: "\(report.coverage)\n\n\(figures.text)\n" + notes.joined(separator: "\n"))
-        if !report.warnings.isEmpty { throw ExitCode(ExitStatus.failed) }
+        if !report.warnings.isEmpty { throw ExitCode(ExitStatus.degraded) }
     }
 }

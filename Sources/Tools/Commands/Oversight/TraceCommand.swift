@@ -13,7 +13,7 @@ struct OversightTrace: AsyncParsableCommand {
             The money is taken to be in the next payments that leave an account, until they add up to it. The network \
             sees no cash and no payment within one bank, so less may be left than the trace says.
 
-            Example:
+            Examples:
               suanpan pay --id 17-1-$(TZ=UTC-8 date +%Y%m%d)-43 --creditor 2 --amount 52.00
               suanpan window cut-off
               suanpan oversight export --once
