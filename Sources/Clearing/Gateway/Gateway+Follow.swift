@@ -4,9 +4,11 @@ import GatewayStore
 import SuanpanClient
 
 extension Gateway {
-    /// Fills the inbox, responds to authorisation requests, and deletes what is old, until the task is cancelled.
+    /// Fills the inbox, responds to authorisation requests, runs the FX provider and deletes what is old, until the
+    /// task is cancelled.
     package func follow() async {
         async let deleting: Void = deleteOldDays()
+        async let providing: Void = FXProvider.run(in: self)
         var running: [(feed: MemberFeed, task: Task<Void, Never>)] = []
         while !Task.isCancelled {
             var wanted = Dictionary(grouping: members) { ObjectIdentifier($0.value.client) }
@@ -25,7 +27,7 @@ extension Gateway {
         for (_, task) in running { task.cancel() }
         for (_, task) in running { await task.value }
         feeds.withLock { $0 = [] }
-        await deleting
+        _ = await (deleting, providing)
     }
 
     /// The seconds since the inbox was last known to have all events; 0 while it keeps up.
@@ -40,6 +42,8 @@ extension Gateway {
         let (members, views) = (members, try? await views(of: requests))
         return requests.indices.compactMap { at in
             let request = requests[at].payment
+            // The FX provider responds for its participants. It needs no message.
+            if exchange?.participants.contains(request.authoriser ?? .none) == true { return nil }
             let standsIn = members[request.authoriser ?? .none]?.standsIn == true
             let isCreditWithMessage = request.authorisedBy == .creditor && request.messageDigest != nil
             if standsIn, !isCreditWithMessage { return request.rejecting(.debitDeclined) }

@@ -59,6 +59,7 @@ package final class Gateway: Sendable {
     let schemas: Schemas?
     /// `nil` = there is no FX provider.
     let exchange: ExchangeSettings?
+    let provider = Mutex(FXProvider.Status())
     let agentCache = AgentCache()
     private let roster: Mutex<[ParticipantID: Member]>
 

@@ -16,6 +16,8 @@ package struct GatewayService: Sendable {
     var follow: @Sendable () async -> Void = {}
     var storeErrors: @Sendable () -> Int = { 0 }
     var inboxLag: @Sendable () -> Double = { 0 }
+    /// `nil` = gateway.yaml has no FX provider.
+    var provider: @Sendable () -> FXProvider.Status? = { nil }
 
     package init(respond: @escaping @Sendable (HTTPRequest, Authority) async -> HTTPResponse) { self.respond = respond }
 
@@ -25,6 +27,7 @@ package struct GatewayService: Sendable {
         checkCluster = gateway.checkCluster
         follow = gateway.follow
         inboxLag = { gateway.inboxLag }
+        provider = { gateway.exchange == nil ? nil : gateway.provider.withLock { $0 } }
         storeErrors = { gateway.messages.errors }
     }
 }

@@ -2,10 +2,10 @@ import ArgumentParser
 
 struct SimulateCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "simulate", abstract: "Simulate banks, the central bank or FX providers.",
+        commandName: "simulate", abstract: "Simulate banks or the central bank.",
         discussion: """
             Example:
               suanpan simulate central-bank
             """,
-        subcommands: [BankCommand.self, CentralBankCommand.self, FXProviderCommand.self])
+        subcommands: [BankCommand.self, CentralBankCommand.self])
 }

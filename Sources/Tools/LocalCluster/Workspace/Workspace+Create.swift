@@ -49,7 +49,7 @@ extension Workspace {
         guard !hasCluster, FileStore.exists(unfinishedFile) else { return false }
         for name in FileStore.names(root) ?? []
         where name.hasPrefix("node-") || name.hasPrefix("topology.yaml") || name.hasPrefix("gateway.yaml")
-            || name.hasPrefix("rates.csv") || name == "certificates"
+            || name.hasPrefix("rates.csv") || name == "certificates" || name == "gateway"
         {
             try FileStore.removeAll("\(root)/\(name)")
         }
@@ -89,8 +89,17 @@ extension Workspace {
             if let foreign = state.foreign {
                 for id in foreign.ids { try certificates.issue(participant: id, cluster: topology.cluster) }
                 try FileStore.replace(ratesFile, with: ForeignParticipants.rates.csv)
+                let exchange = GatewayFile.Exchange(participants: [foreign.foreignProvider, foreign.domesticProvider])
+                file.exchange = exchange
+                // The provider runs where its file is. So the operator of several machines makes it, on one of them.
+                if isForHere || topology.isOneMachine {
+                    try FileStore.makeDirectory(gatewayDirectory, mode: 0o700)
+                    try FileStore.replace(path(exchange.file), with: "", mode: 0o600)
+                }
             }
             let members = gatewayBanks + [state.foreign?.wallet].compactMap { $0 }
+            let others = (file.exchange?.participants ?? []).map { GatewayFile.Participant(id: $0, standsIn: false) }
+            file.participants = members.map { GatewayFile.Participant(id: $0, standsIn: true) } + others
             try write(file, adding: members, standsIn: true, cluster: topology.cluster)
         }
         try FileStore.replace(topologyFile, with: TopologyFile.text(topology))

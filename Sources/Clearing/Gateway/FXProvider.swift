@@ -1,0 +1,157 @@
+import ClearingModel
+import Client
+import FX
+import GatewayModel
+import GatewayStore
+import NIOPosix
+import SuanpanClient
+import Synchronization
+
+/// Runs an `ExchangeBook` against the cluster.
+///
+/// ```
+///  events, replies ──▶ one transaction: book them, take the steps, move the cursors ──▶ sync ──▶ send the steps
+/// ```
+final class FXProvider: Sendable {
+    /// What the metrics say of the provider.
+    struct Status: Sendable {
+        var isRunning = false
+        /// In minor units, by currency.
+        var owed: [UInt16: UInt64] = [:]
+        /// Since when the oldest exchange needs attention.
+        var since: WallTime?
+    }
+
+    /// What has arrived since the last transaction.
+    private struct Input {
+        var lines: [FeedLine] = []
+        var replies: [(ExchangeBook.Step, RecordResult)] = []
+        var cursors: [ParticipantID: FeedCursor] = [:]
+        var gaps: Set<ParticipantID> = []
+        /// A business day that the cluster has opened.
+        var day = BusinessDay.none
+    }
+
+    private let gateway: Gateway
+    private let worker: Worker<ExchangeFile>
+    private let rates: RateFile
+    private let currencies: [ParticipantID: UInt16]
+    private let input = Mutex(Input())
+    private let arrivals = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+
+    /// Runs the provider whenever no other gateway does, until the task is cancelled.
+    static func run(in gateway: Gateway) async {
+        guard let settings = gateway.exchange else { return }
+        var last = (error: "", count: 0)
+        while !Task.isCancelled {
+            do {
+                try await FXProvider(gateway, settings)?.serve()
+            } catch {
+                last = ("\(error)", last.error == "\(error)" ? last.count + 1 : 1)
+                // A cluster that starts needs some seconds for its leaders and its participants.
+                if last.count == (error is StoreError ? 1 : 20), !Task.isCancelled {
+                    gateway.log.write(.providerFailed, ["error": "\(error)"])
+                }
+            }
+            gateway.provider.withLock { $0 = Status() }
+            try? await Task.sleep(for: .milliseconds(250))
+        }
+    }
+
+    /// `nil` = another gateway runs the provider.
+    private init?(_ gateway: Gateway, _ settings: ExchangeSettings) async throws {
+        let claimed = try await NIOThreadPool.singleton.runIfActive { try ExchangeFile.claim(settings.file).map(Worker.init) }
+        guard let claimed else { return nil }
+        var currencies: [ParticipantID: UInt16] = [:]
+        for id in settings.participants {
+            guard let position = try await gateway.members[id]?.client.position(of: id), position.status != nil else {
+                throw Problem(.unavailable, "the cluster has no participant \(id), which gateway.yaml names")
+            }
+            currencies[id] = position.currency
+        }
+        (self.gateway, worker, rates, self.currencies) = (gateway, claimed, settings.rates, currencies)
+    }
+
+    private func serve() async throws {
+        gateway.log.write(.providerStarted)
+        try await withThrowingDiscardingTaskGroup { group in
+            for participant in currencies.keys { group.addTask { try await self.follow(participant) } }
+            var (lookedAt, savedAt) = (ContinuousClock.now - .seconds(1), ContinuousClock.now)
+            // Each shard sends a batch every second. So this loop needs no timer for the steps that become due.
+            for await _ in arrivals.stream {
+                let isLook = lookedAt.duration(to: .now) >= .seconds(1)
+                guard isLook || input.withLock({ !$0.lines.isEmpty || !$0.replies.isEmpty }) else { continue }
+                // Others' payments move the cursors too. That is worth a sync only now and then.
+                let savesCursors = savedAt.duration(to: .now) >= .seconds(10)
+                if savesCursors { savedAt = .now }
+                let steps = try await commit(savesCursors: savesCursors)
+                for (sender, steps) in Dictionary(grouping: steps, by: { $0.record.authoriser ?? $0.record.id.debtor }) {
+                    group.addTask { await self.send(steps, as: sender) }
+                }
+                guard isLook else { continue }
+                lookedAt = .now
+                let status = try await worker.run { [currencies] in try Status($0, currencies: currencies.values) }
+                gateway.provider.withLock { $0 = status }
+            }
+        }
+    }
+
+    private func follow(_ participant: ParticipantID) async throws {
+        guard let client = gateway.members[participant]?.client else { throw CancellationError() }
+        let stored = try await worker.run { try $0.cursor(of: participant) }.flatMap(FeedCursor.init)
+        for try await batch in client.events(of: participant, filter: .all, from: stored ?? .start(of: client.topology)) {
+            input.withLock {
+                $0.lines += batch.events
+                $0.cursors[participant] = batch.cursor
+                $0.day = batch.events.last { $0.decision.outcome == .accepted }?.payment.id.day ?? $0.day
+                if batch.mayHaveGaps { $0.gaps.insert(participant) }
+            }
+            arrivals.continuation.yield()
+            // A backlog waits in the cluster, not in memory.
+            while input.withLock({ $0.lines.count }) > 2_000 { try await Task.sleep(for: .milliseconds(5)) }
+        }
+        throw CancellationError()
+    }
+
+    private func commit(savesCursors: Bool) async throws -> [ExchangeBook.Step] {
+        let input = input.withLock { exchange(&$0, with: Input(cursors: $0.cursors, day: $0.day)) }
+        let (now, today) = (Clocks.wall(), gateway.today)
+        return try await worker.run { [currencies, rates] file in
+            try file.change {
+                let book = ExchangeBook(file, currencies: currencies, rates: rates.table(at: now), at: now)
+                let declines = try input.lines.compactMap(book.receive)
+                for (step, result) in input.replies { try book.receive(result, of: step) }
+                for participant in input.gaps { try book.noteGap(of: participant, on: today) }
+                let hasNews = !input.lines.isEmpty || !input.gaps.isEmpty
+                for (participant, cursor) in input.cursors where savesCursors || hasNews {
+                    guard try file.cursor(of: participant) != cursor.description else { continue }
+                    try file.save(cursor: cursor.description, of: participant)
+                }
+                // This machine's clock may be wrong, and so may one shard's.
+                if savesCursors { try file.prune(on: min(today, input.day)) }
+                return try declines + book.takeSteps()
+            }
+        }
+    }
+
+    private func send(_ steps: [ExchangeBook.Step], as sender: ParticipantID) async {
+        // Without a result, the steps come again.
+        let client = gateway.members[sender]?.client
+        guard let results = try? await client?.submit(steps.map(\.record), within: .seconds(2)) else { return }
+        input.withLock { $0.replies += zip(steps, results.map(\.result)) }
+        arrivals.continuation.yield()
+    }
+}
+
+extension FXProvider.Status {
+    fileprivate init(_ file: ExchangeFile, currencies: some Sequence<UInt16>) throws {
+        self.init(isRunning: true, owed: Dictionary(currencies.map { ($0, 0) }) { $1 })
+        for state in Exchange.State.allCases where state.needsAttention {
+            try file.scan(state) { exchange in
+                if state == .owed, let debt = exchange.debt { owed[debt.currency, default: 0] += debt.amount }
+                since = [since, exchange.since].compactMap { $0 }.min()
+                return true
+            }
+        }
+    }
+}
