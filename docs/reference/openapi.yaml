@@ -441,6 +441,82 @@ paths:
         "429": {$ref: "#/components/responses/Later"}
         "503": {$ref: "#/components/responses/Later"}
 
+  /v1/quotes:
+    post:
+      operationId: quote
+      summary: What a merchant's QR code costs in your currency
+      description: The price holds for ten minutes. The gateway stores nothing.
+      parameters:
+        - name: participant
+          in: query
+          description: Who pays, if your certificate names several.
+          schema: {$ref: "#/components/schemas/Participant"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [code]
+              properties:
+                code: {type: string}
+                amount: {$ref: "#/components/schemas/Amount", description: "For the merchant, unless the code has it."}
+      responses:
+        "200":
+          description: The merchant as the directory has it, and the price.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Quote"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/Refused"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
+  /v1/exchanges/{id}:
+    parameters:
+      - $ref: "#/components/parameters/id"
+    put:
+      operationId: payExchange
+      summary: Pay a merchant's QR code in another currency
+      description: |
+        The reference of the id is a number below 2⁴⁷. A price that is no valid quote gets 422 `priceNotQuoted`. A retry
+        gets its old outcome, also after its quote has expired. Cancel an exchange as a payment with the same id.
+      parameters:
+        - $ref: "#/components/parameters/wait"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ExchangeOrder"}
+      responses:
+        "200": {$ref: "#/components/responses/Exchange"}
+        "202": {$ref: "#/components/responses/Exchange"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "410": {$ref: "#/components/responses/Expired"}
+        "413": {$ref: "#/components/responses/Refused"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+    get:
+      operationId: getExchange
+      summary: Look up an exchange
+      description: For the parties of its source leg. The payee looks up the destination leg as a payment.
+      responses:
+        "200": {$ref: "#/components/responses/Exchange"}
+        "202": {$ref: "#/components/responses/Exchange"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "410": {$ref: "#/components/responses/Expired"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
   /v1/statements/{participant}/{window}/reconciliation:
     post:
       operationId: reconcile
@@ -616,6 +692,11 @@ components:
       content:
         application/json:
           schema: {$ref: "#/components/schemas/Payment"}
+    Exchange:
+      description: With 200, the status is final. After 202, send the same request again.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Exchange"}
     Refused:
       description: This request has decided nothing; an earlier one may have. Correct it.
       content: &problem
@@ -745,6 +826,50 @@ components:
         currency: {$ref: "#/components/schemas/Currency"}
         text: {$ref: "#/components/schemas/Text"}
 
+    Quote:
+      type: object
+      required: [merchant, name, city, amount, currency, price, fee, priceCurrency, expires]
+      properties:
+        merchant: {$ref: "#/components/schemas/Number"}
+        name: {type: string}
+        city: {type: string}
+        bill: {type: string}
+        amount: {$ref: "#/components/schemas/Amount", description: What the merchant gets.}
+        currency: {$ref: "#/components/schemas/Currency"}
+        price: {$ref: "#/components/schemas/Amount", description: What you pay.}
+        fee: {$ref: "#/components/schemas/Amount", description: It is part of the price.}
+        priceCurrency: {$ref: "#/components/schemas/Currency"}
+        expires: {type: string, format: date-time}
+
+    ExchangeOrder:
+      type: object
+      description: Amount and price are those of the quote.
+      additionalProperties: false
+      required: [code, amount, price, priceCurrency]
+      properties:
+        code: {type: string, description: "A code for one bill is paid once, by whichever wallet."}
+        amount: {$ref: "#/components/schemas/Amount"}
+        price: {$ref: "#/components/schemas/Amount"}
+        priceCurrency: {$ref: "#/components/schemas/Currency"}
+        debtor: {$ref: "#/components/schemas/Party", description: The payee gets only the name.}
+        text: {$ref: "#/components/schemas/Text"}
+
+    Exchange:
+      type: object
+      additionalProperties: false
+      required: [id, status, sourceLeg]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        status:
+          type: string
+          description: |
+            `accepted`: the merchant is paid. `rejected`: it is not. If the source leg is accepted nevertheless, the
+            provider refunds it, and you get a credit event.
+          enum: [accepted, rejected, pending, unknown]
+        reason: {type: string, description: Why the provider has not paid the merchant.}
+        sourceLeg: {$ref: "#/components/schemas/Payment", description: Your payment to the provider.}
+        destinationLeg: {$ref: "#/components/schemas/Id", description: The provider's payment to the merchant.}
+
     AuthorisationResponse:
       type: object
       additionalProperties: false
@@ -790,6 +915,7 @@ components:
         resumes: {$ref: "#/components/schemas/Id"}
         merchant: {$ref: "#/components/schemas/Number"}
         bill: {type: string}
+        sourceLeg: {$ref: "#/components/schemas/Id", description: Of a payment from abroad. Its debtor has paid it.}
         agreement: {$ref: "#/components/schemas/Number"}
         maximumAmount: {$ref: "#/components/schemas/Amount"}
         validUntil: {$ref: "#/components/schemas/Day"}
@@ -845,6 +971,15 @@ components:
         original: {$ref: "#/components/schemas/Id"}
         resumes: {$ref: "#/components/schemas/Id"}
         bill: {type: string}
+        destination:
+          type: object
+          description: What the payee gets. The message of an exchange has it, and both legs use that message.
+          additionalProperties: false
+          required: [amount, currency]
+          properties:
+            amount: {$ref: "#/components/schemas/Amount"}
+            currency: {$ref: "#/components/schemas/Currency"}
+            merchant: {$ref: "#/components/schemas/Number"}
         salt: {type: string, description: Something that nodes cannot guess. It protects the accounts.}
         iso20022: {type: string, readOnly: true, description: The sender's transaction in exclusive canonical XML.}
 

@@ -47,7 +47,8 @@ package struct MerchantCode: Hashable, Sendable {
     /// What a wallet must claim before it sends this payment; `nil` = nothing.
     package func bill(paidBy payment: Instruction) -> Bill? {
         guard isForOnePurchase else { return nil }
-        return Bill(acquirer: payment.creditor, merchant: merchant, day: day ?? payment.id.day, number: reference)
+        let acquirer = payment.order?.payee ?? payment.creditor
+        return Bill(acquirer: acquirer, merchant: merchant, day: day ?? payment.id.day, number: reference)
     }
 
     /// Whether field 62.01 can have this text. Three stars there ask the payer for it.

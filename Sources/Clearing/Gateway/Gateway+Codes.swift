@@ -11,12 +11,9 @@ extension Gateway {
     func submission(_ id: PaymentID, toMerchant order: PaymentOrder, with client: SuanpanClient, wait: Duration)
         async throws -> Submission
     {
-        let code = try order.code.map(Self.code)
+        let code = try order.code.map { try Self.code($0, amount: order.amount) }
         if let code, code.currency != order.currency {
             throw Problem(pointer: "#/currency", "the QR code says \(code.currency.letters)")
-        }
-        if let amount = code?.amount, amount != order.amount {
-            throw Problem(pointer: "#/amount", "the QR code says \(amount) minor units")
         }
         let shop = try await merchant(
             code?.merchant ?? order.merchant ?? .zero, at: code == nil ? "#/merchant" : "#/code")
@@ -26,7 +23,14 @@ extension Gateway {
         record.reference = code?.reference ?? 0
         // An invalid request must claim nothing.
         let unclaimed = try order.submission(id, completing: record, bill: code?.bill, key: key)
-        guard let bill = code?.bill(paidBy: record) else { return unclaimed }
+        return try await claim(code, for: unclaimed, with: client, wait: wait)
+    }
+
+    /// Claims the bill of a code that is for one. Returns the submission with the claim's deadline.
+    func claim(_ code: MerchantCode?, for unclaimed: Submission, with client: SuanpanClient, wait: Duration)
+        async throws -> Submission
+    {
+        guard let bill = code?.bill(paidBy: unclaimed.record) else { return unclaimed }
         do {
             let claimed = try await client.claim(bill, for: unclaimed.record, patience: min(wait, .seconds(2)))
             return try Submission(claimed, unclaimed.message, key: key)
@@ -69,12 +73,18 @@ extension Gateway {
                 day: code.day?.compactText))
     }
 
+    /// - Parameter amount: what the caller wants to pay.
     @inline(never)
-    private static func code(_ text: String) throws -> MerchantCode {
-        do { return try MerchantCode(text) } catch { throw Problem(pointer: "#/code", "\(error)") }
+    static func code(_ text: String, amount: UInt64? = nil) throws -> MerchantCode {
+        let code: MerchantCode
+        do { code = try MerchantCode(text) } catch { throw Problem(pointer: "#/code", "\(error)") }
+        if let wanted = code.amount, wanted != amount ?? wanted {
+            throw Problem(pointer: "#/amount", "the QR code says \(wanted) minor units")
+        }
+        return code
     }
 
-    private func merchant(_ id: MerchantID, at pointer: String) async throws -> Merchant {
+    func merchant(_ id: MerchantID, at pointer: String) async throws -> Merchant {
         guard let shop = try await reader.merchant(id) else {
             throw Problem(pointer: pointer, "the directory has no merchant \(id)")
         }

@@ -64,6 +64,9 @@ extension Gateway {
         "GET /v1/participants": Route(query: ["after"]) { try await $0.participants($1) },
 
         "POST /v1/codes/read": Route { try await $0.readCode($1) },
+        "POST /v1/quotes": Route(query: ["participant"]) { try await $0.quote($1) },
+        "PUT /v1/exchanges/*": Route(query: ["wait"]) { try await $0.payExchange($1) },
+        "GET /v1/exchanges/*": Route { try await $0.showExchange($1) },
 
         "POST /v1/statements/*/*/reconciliation": Route(query: ["partial"], bodyLimit: 8 << 20) {
             try await $0.reconcile($1)

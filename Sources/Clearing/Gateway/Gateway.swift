@@ -95,7 +95,7 @@ package final class Gateway: Sendable {
     /// Adds their messages to the lines. A message that does not fit its record counts as missing.
     func views(of lines: [FeedLine]) async throws -> [PaymentView] {
         let keys = lines.compactMap { line in
-            line.payment.messageDigest.map { MessageKey(id: line.payment.id, digest: $0) }
+            line.payment.messageDigest.map { MessageKey(id: line.payment.sourceLegID ?? line.payment.id, digest: $0) }
         }
         var rows = keys.isEmpty ? [] : try await messages.get(keys)[...]
         return lines.map { line in

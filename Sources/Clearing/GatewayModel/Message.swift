@@ -77,6 +77,8 @@ package struct Message: Hashable, Sendable {
     package var resumes: PaymentID?
     /// The merchant's bill, from its QR code.
     package var bill: String?
+    /// Only in the message of an exchange.
+    package var destination: Destination?
     /// The transaction's element in exclusive canonical XML, if the sender has written ISO 20022.
     package var iso20022: String?
     /// Nodes cannot compute it. So they cannot find an account by guessing until the digest fits.
@@ -100,27 +102,41 @@ package struct Message: Hashable, Sendable {
     /// Reads the message of a record. `nil` = the bytes are another payment's message, or contradict the record.
     ///
     /// The sender chooses both message and record. So each fact that both have is compared.
+    ///
+    /// - Parameter bytes: for a destination leg, the message of its source leg.
     package init?(bytes: [UInt8], of record: Instruction, key: AccountKey) {
-        guard Digest(of: bytes) == record.messageDigest, let message = try? Message(json: bytes) else { return nil }
+        guard Digest(of: bytes) == record.messageDigest, var message = try? Message(json: bytes) else { return nil }
         func fits(_ party: Party?, _ participant: ParticipantID, _ token: UInt64) -> Bool {
             party?.participant ?? participant == participant
                 && party?.account.map { key.token(of: $0, at: participant) } ?? token == token
         }
+        if let source = record.sourceLegID {
+            guard message.id.transaction == source, message.destination?.currency == Money.letters(record.currency),
+                let currency = CurrencyCode(number: record.currency)
+            else { return nil }
+            // The provider pays this leg, so the payer's account and the price are not its facts.
+            (message.id, message.amount, message.currency) = (PaymentID(record.id), record.amount, currency)
+            (message.debtor, message.iso20022) = (Party(name: message.debtor?.name), nil)
+        }
+        // The legs of an exchange have other fields in place of merchant and reference.
+        let delivered = record.sourceLegID == nil ? record.order?.amount : record.amount
         guard message.id.transaction == record.id, message.id.names(record), message.amount == record.amount,
             message.currency.number == record.currency, message.original?.transaction == record.refund?.original,
-            message.bill.map(MerchantCode.reference) ?? record.reference == record.reference,
+            message.destination?.amount == delivered.map({ "\($0)" }),
+            delivered != nil || message.bill.map(MerchantCode.reference) ?? record.reference == record.reference,
             fits(message.debtor, record.id.debtor, record.debtorAccount),
-            fits(message.creditor, record.creditor, record.creditorAccount)
+            fits(message.creditor, record.order?.payee ?? record.creditor, record.creditorAccount)
         else { return nil }
         // The acquirer credits a merchant by its number. With an account too, it could credit one and tell the other.
-        if record.product == .payment, record.merchant != 0, message.creditor?.account != nil { return nil }
+        let paysMerchant = record.product == .payment && record.merchant != 0 || message.destination?.merchant != nil
+        if paysMerchant, message.creditor?.account != nil { return nil }
         self = message
     }
 }
 
 extension Message: RequestBody, Encodable {
     private enum CodingKeys: CodingKey {
-        case id, amount, currency, debtor, creditor, text, original, resumes, bill, iso20022, salt
+        case id, amount, currency, debtor, creditor, text, original, resumes, bill, destination, iso20022, salt
     }
 
     package init(_ fields: inout Fields) {
@@ -134,6 +150,7 @@ extension Message: RequestBody, Encodable {
         original = fields.id("original")
         resumes = fields.id("resumes")
         bill = fields.text("bill", .name)
+        destination = fields.object("destination")
         iso20022 = fields.value("iso20022", "a string") { (xml: String) in xml }
         salt = fields.text("salt", .name)
     }
@@ -149,6 +166,7 @@ extension Message: RequestBody, Encodable {
         try container.encodeIfPresent(original, forKey: .original)
         try container.encodeIfPresent(resumes, forKey: .resumes)
         try container.encodeIfPresent(bill, forKey: .bill)
+        try container.encodeIfPresent(destination, forKey: .destination)
         try container.encodeIfPresent(iso20022, forKey: .iso20022)
         try container.encodeIfPresent(salt, forKey: .salt)
     }

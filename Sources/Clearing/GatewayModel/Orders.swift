@@ -46,9 +46,7 @@ package struct PaymentOrder: Sendable {
         _ id: PaymentID, completing record: Instruction, bill: String? = nil, key: AccountKey
     ) throws -> Submission {
         let (payer, sender) = (id.transaction.debtor, id.transaction.instructing)
-        guard debtor?.participant ?? payer == payer else {
-            throw Problem(pointer: "#/debtor/participant", "the id says that the debtor is \(payer)")
-        }
+        let customer = try id.customer(debtor)
         guard resumes?.transaction.instructing ?? sender == sender, resumes?.transaction != id.transaction else {
             throw Problem(pointer: "#/resumes", "give the id of another payment that \(sender) has instructed")
         }
@@ -56,13 +54,21 @@ package struct PaymentOrder: Sendable {
         record.agreement = agreement ?? 0
         let side = authorisedBy ?? (payer == sender ? .nobody : .debtor)
         record.requestAuthorisation(by: side, timeout: authorisationTimeout)
-        // A retry may say or leave out what the id says anyway.
-        let customer = Party(account: debtor?.account, name: debtor?.name)
         var message = Message(
-            id: id, amount: amount, currency: currency, debtor: customer == Party() ? nil : customer,
-            creditor: creditor, text: text)
+            id: id, amount: amount, currency: currency, debtor: customer, creditor: creditor, text: text)
         (message.resumes, message.bill) = (resumes, bill)
         return try Submission(record, message, key: key)
+    }
+}
+
+extension PaymentID {
+    /// The payer as the message has it. A retry may say or leave out the participant, which the id says anyway.
+    func customer(_ debtor: Party?) throws -> Party? {
+        guard debtor?.participant ?? transaction.debtor == transaction.debtor else {
+            throw Problem(pointer: "#/debtor/participant", "the id says that the debtor is \(transaction.debtor)")
+        }
+        let customer = Party(account: debtor?.account, name: debtor?.name)
+        return customer == Party() ? nil : customer
     }
 }
 

@@ -69,7 +69,7 @@ extension PaymentView: Encodable {
     private enum CodingKeys: CodingKey {
         case id, status, outcome, isoReason, guidance, window, time, kind, amount, currency, debtor, creditor, text
         case authorisedBy, original, originalAmount, resumes, merchant, bill, agreement, maximumAmount, validUntil
-        case digest, messageMissing, ledgerId
+        case digest, messageMissing, ledgerId, sourceLeg
     }
 
     package func encode(to encoder: any Encoder) throws {
@@ -119,6 +119,10 @@ extension PaymentView: Encodable {
         case .payment:
             try put(.merchant, digits(record.merchant))
             try put(.agreement, digits(record.agreement))
+        case .sourceLeg: try put(.merchant, message?.destination?.merchant)
+        case .destinationLeg(let source):
+            try put(.merchant, message?.destination?.merchant)
+            try put(.sourceLeg, source.description)
         default: break
         }
     }

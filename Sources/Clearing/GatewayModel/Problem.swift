@@ -7,7 +7,7 @@ package struct Problem: Error, Sendable, CustomStringConvertible {
     package enum Code: String, Sendable, CaseIterable {
         case malformed, forbidden, notFound, methodNotAllowed, idConflict, referenceCollision, expired, tooLarge
         case invalid, tooManyRequests, headersTooLarge, unavailable, windowNotClosed, possibleDuplicate
-        case billPaid, billClaimed
+        case billPaid, billClaimed, priceNotQuoted
 
         /// The HTTP status, and what all problems of this type have in common.
         package var row: (status: Int, title: String) {
@@ -25,6 +25,7 @@ package struct Problem: Error, Sendable, CustomStringConvertible {
             case .expired: (410, "No longer kept")
             case .tooLarge: (413, "The request is too large")
             case .invalid: (422, "The request has invalid fields")
+            case .priceNotQuoted: (422, "The price is no valid quote")
             case .tooManyRequests: (429, "The caller has reached a limit")
             case .headersTooLarge: (431, "The headers are too large")
             case .unavailable: (503, "The service is unavailable")

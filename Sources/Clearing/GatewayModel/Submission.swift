@@ -29,7 +29,7 @@ package struct Submission: Sendable {
         if let account = message.creditor?.account {
             record.creditorAccount = key.token(of: account, at: record.creditor)
         }
-        if record.kind != .qrMerchantPresented { record.reference = message.id.check ?? 0 }
+        if record.kind != .qrMerchantPresented, record.order == nil { record.reference = message.id.check ?? 0 }
         record.messageDigest = digest
         // A node would refuse all records that are sent together with this one.
         guard record.error == nil else {
@@ -41,12 +41,12 @@ package struct Submission: Sendable {
 
     /// Whether an earlier try of the same request has made this record.
     ///
-    /// The two may differ in what the request does not say: a merchant may have changed its account since, and one
+    /// The two may differ in what the request does not say: a merchant may have changed its account or acquirer since, and one
     /// gateway may know the original of a refund that another has forgotten.
     package func isRetry(of earlier: Instruction) -> Bool {
         earlier.messageDigest == digest && earlier.kind == record.kind && earlier.amount == record.amount
             && earlier.currency == record.currency && earlier.authorisedBy == record.authorisedBy
-            && earlier.merchant == record.merchant && earlier.product == record.product
+            && (record.order != nil || earlier.merchant == record.merchant && earlier.product == record.product)
             && (record.kind == .sign || earlier.agreement == record.agreement)
     }
 }

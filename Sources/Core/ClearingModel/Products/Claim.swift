@@ -94,11 +94,12 @@ extension Instruction {
     }
 
     /// Whether this payment, or response to it, follows a claim. No other payment may resume it without a claim.
-    public var paysBill: Bool { kind == .qrMerchantPresented && merchant != 0 && acceptBy != 0 }
+    public var paysBill: Bool { acceptBy != 0 && (kind == .qrMerchantPresented && merchant != 0 || order != nil) }
 
     /// Whether this inquiry is about the bill that a record with the same id pays.
     package func asksAbout(_ stored: Instruction) -> Bool {
-        stored.paysBill && stored.merchant == merchant && stored.acceptBy == acceptBy
+        // A source leg names no merchant. Only the claim tells its exact deadline.
+        stored.paysBill && (stored.order != nil || stored.merchant == merchant) && stored.acceptBy == acceptBy
     }
 
     var inquiryError: String? {

@@ -101,7 +101,10 @@ struct ClusterUp: AsyncParsableCommand {
     /// Ends with the command that submits a payment. Each line works as printed, also if the program is not in PATH.
     private func nextCommands() throws -> String {
         func line(_ command: String) -> String { "  \(CommandLine.arguments[0].shellWord) \(command)\(workspace.flag)" }
-        let useful = (page.console ? [] : ["console"]) + ["cluster status", "cluster kill leader:1 --for 5s"]
+        var useful = (page.console ? [] : ["console"]) + ["cluster status", "cluster kill leader:1 --for 5s"]
+        if try workspace.state().foreign != nil {
+            useful.append("exchange pay --merchant \(ForeignParticipants.merchant) --amount 88.00")
+        }
         let place = detach ? "" : ", in another terminal"
         let curl = try SamplePayment(in: workspace).map { ["Send a payment over HTTPS\(place):", $0.curl] } ?? []
         let last =

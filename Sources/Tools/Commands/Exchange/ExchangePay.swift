@@ -1,56 +1,75 @@
 import ArgumentParser
 import ClearingModel
 import CommandSupport
+import FX
 import LocalCluster
+import SuanpanClient
 import Text
 
 struct ExchangePay: PaymentRetry {
     static let configuration = CommandConfiguration(
         commandName: "pay", abstract: "Pay in one currency, and let the payee get another one.",
         discussion: """
-            The FX provider authorises the source leg, after it has reserved the destination leg for the payee. While \
-            no provider runs, nobody pays. The command prints the outcomes of both legs.
+            A foreign wallet pays a merchant's QR code at the gateway: it scans the code, requests a quote, and pays \
+            its price. With --creditor, any participant pays one that has another currency. The rates are in rates.csv.
 
-            A payment has only one authoriser, so the payer's bank gets no authorisation request. If the bank must \
-            approve, it submits the payment itself: --instructing is the debtor.
+            The FX provider authorises the source leg, after it has reserved the destination leg for the payee. So the \
+            payer's bank gets no authorisation request. If the bank must approve, it submits the payment itself.
 
             Exit codes: 0 both legs are accepted, 1 the payee gets nothing, 2 unknown. After 2 or Ctrl-C, run the \
             command again with --id and the id that it has shown first. So nobody pays twice.
 
-            \(ExchangeCommand.examples("timeout 10s suanpan simulate fx-provider &"))
-              suanpan exchange pay --debtor 17 --source-amount 77.50 \\
-                --source-currency CNY --creditor 5003 --amount 10.00 --currency EUR
+            Examples:
+              suanpan exchange pay --merchant 5005 --amount 88.00
+              suanpan qr make --merchant 5001 --amount 250.00 --json | cut -d'"' -f4 > code.txt
+              suanpan exchange pay "$(cat code.txt)"
+              suanpan exchange pay --creditor 2 --amount 77.50
             """)
-    @Option(help: "Who pays: an id, name, BIC or member id.") var debtor: ParticipantOption
-    @Option(help: "Who submits the payment: a participant with a certificate in the workspace.")
-    var instructing = ParticipantOption.first
-    @Option(help: "What the payer pays, as in 77.50.") var sourceAmount: MoneyOption
-    @Option(help: "Its ISO 4217 code, as in CNY (default: the debtor's currency).") var sourceCurrency: CurrencyOption?
-    @Option(help: "Who is paid: a participant with another currency.") var creditor: ParticipantOption
-    @Option(help: "What the payee gets, as in 10.00.") var amount: MoneyOption
-    @Option(help: "Its ISO 4217 code, as in EUR (default: the creditor's currency).") var currency: CurrencyOption?
+    @Argument(help: "The text of a merchant's QR code, in quotes.") var code: String?
+    @Option(help: "Instead of a code: the merchant whose static code is paid.") var merchant: UInt64?
+    @Option(help: "Instead of a code: the participant that is paid.") var creditor: ParticipantOption?
+    @Option(help: "What the payee gets, as in 88.00, unless the code has it.") var amount: MoneyOption?
+    @Option(help: "Its ISO 4217 code, as in CNY (default: the payee's currency).") var currency: CurrencyOption?
+    @Option(help: "Who pays: an id, name, BIC or member id (default: the foreign wallet, usually 3003).")
+    var debtor: ParticipantOption?
+    @Option(help: "Who submits the payment: a participant with a certificate in the workspace (default: the debtor).")
+    var instructing: ParticipantOption?
+    @Option(help: "What the payer pays, as in 11.36 (default: the quote).") var sourceAmount: MoneyOption?
+    @Option(help: "Its ISO 4217 code, as in EUR (default: the debtor's currency).") var sourceCurrency: CurrencyOption?
     @Option(help: "To try again: the id of the source leg, as the first try has shown it.") var id: TransactionID?
     @Option(
         in: DurationOption.responseTimeouts,
-        help: "How long the provider may take, as in 30s. Its own response timeout applies if that is longer.")
+        help: "With --creditor: how long the provider may take, as in 30s, if its own response timeout is shorter.")
     var responseTimeout = DurationOption(seconds: 10)
     @OptionGroup var options: PaymentOptions
 
     var isRepeated: Bool { id != nil }
-    private var workspace: Workspace { options.workspace }
+    var workspace: Workspace { options.workspace }
 
     func run() async throws {
-        let debtor = try await debtor.id(in: workspace, flag: "--debtor")
-        let creditor = try await creditor.id(in: workspace, flag: "--creditor")
-        let institution = try await instructing.id(in: workspace, flag: "--instructing")
+        guard [code != nil, merchant != nil, creditor != nil].count(where: { $0 }) == 1 else {
+            throw FlagError("give one of a QR code, --merchant and --creditor: who is paid?")
+        }
+        guard let debtor = try await debtor?.id(in: workspace, flag: "--debtor") ?? workspace.state().foreign?.wallet
+        else { throw FlagError("missing: --debtor, because this cluster has no foreign wallet") }
+        let institution = try await instructing?.id(in: workspace, flag: "--instructing") ?? debtor
         let reader = try options.regulator()
         defer { reader.close() }
+        let sourceID = try await reader.id(given: id, debtor: debtor, instructing: institution)
+        // A retry has the price of the first try, even if the rate has changed.
+        let earlier = isRepeated && sourceAmount == nil ? try await reader.payment(sourceID)?.instruction : nil
+        let price = earlier?.order == nil ? nil : earlier?.amount
+        guard let creditor = try await creditor?.id(in: workspace, flag: "--creditor") else {
+            return try await payCode(as: sourceID, earlier: price, reader)
+        }
         let (receiver, order, delivered) = try parties(from: debtor, to: creditor, await reader.allParticipants())
-        let paid = try sourceAmount.minorUnits(in: receiver.currency, flag: "--source-amount")
+        let paid =
+            try sourceAmount?.minorUnits(in: receiver.currency, flag: "--source-amount") ?? price
+            ?? quote(order.amount, from: receiver.currency, to: delivered.currency)
         let client = try options.client(of: institution)
         defer { client.close() }
         let payment = Instruction.sourceLeg(
-            try await client.id(given: id, debtor: debtor, instructing: institution), paying: paid,
+            sourceID, paying: paid,
             currency: receiver.currency, to: receiver.id, for: order, timeout: responseTimeout.duration)
         // After the timeout, the shard may need a moment to end the payment.
         let wait = max(responseTimeout.duration, .tenths(receiver.responseTimeout)) + .seconds(5)
@@ -71,13 +90,23 @@ struct ExchangePay: PaymentRetry {
         let end = try? await reader.finalOutcome(of: leg, within: wait)
         if end?.outcome != .accepted {
             Terminal.note(
-                "participant \(creditor) is not paid yet. 'suanpan exchange list\(workspace.flag)' says who owes money "
-                    + "now. If participant \(receiver.id) does, 'suanpan simulate fx-provider\(workspace.flag)' pays "
-                    + "participant \(creditor), or refunds the source leg")
+                "participant \(creditor) is not paid yet. The provider pays it, or refunds the source leg: see "
+                    + "'suanpan exchange list\(workspace.flag)'")
         }
         let destination = PaymentReport(leg, end.map { .decided($0) } ?? .unknown, isRepeated: true, in: workspace)
         // The payer can do nothing about the destination leg, so it gets no advice.
         try options.finish(destination, text: "\(leg)  \(destination.headline)")
+    }
+
+    @inline(never)
+    private func quote(_ amount: UInt64, from: UInt16, to: UInt16) throws -> UInt64 {
+        let path = try workspace.gatewayFile().exchange.map { workspace.path($0.rates) } ?? workspace.ratesFile
+        let (rates, now) = (RateFile(path: path) { Terminal.note($0) }, Clocks.wall())
+        do {
+            return try rates.table(at: now).quote(amount: amount, from: from, to: to, at: now).price
+        } catch {
+            throw LaunchError.failed("\(error): see \(path)")
+        }
     }
 
     /// Which participant of the FX provider gets the source leg, and what the payee gets from whom.
@@ -101,6 +130,7 @@ struct ExchangePay: PaymentRetry {
         }
         try sourceCurrency?.require(payer.currency, of: "debtor \(payer.id)", flag: "--source-currency")
         try currency?.require(payee.currency, of: "creditor \(payee.id)")
+        guard let amount else { throw FlagError("missing: --amount, what the payee gets") }
         let order = ExchangeOrder(
             amount: try amount.minorUnits(in: payee.currency), payee: payee.id,
             provider: try provider(of: payee.currency).id)

@@ -20,7 +20,8 @@ struct OnlyPartiesLearn: Invariant {
         guard sent.kind == .inquiry, let last = replay.decision(of: sent.id, in: shard),
             let record = replay.instruction(of: shard, at: last.index, slot: last.slot)
         else { return false }
-        return !record.paysBill || record.merchant != sent.merchant || record.acceptBy != sent.acceptBy
+        return !record.paysBill || record.order == nil && record.merchant != sent.merchant
+            || record.acceptBy != sent.acceptBy
     }
 
     private static func isCreditor(_ client: Authority, _ record: Instruction?) -> Bool {

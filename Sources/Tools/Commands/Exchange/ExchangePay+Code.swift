@@ -1,0 +1,81 @@
+import ArgumentParser
+import ClearingModel
+import Codes
+import CommandSupport
+import HTTP
+import LocalCluster
+import NIOCore
+import NIOHTTP1
+import SuanpanClient
+import Text
+
+/// What a foreign wallet does at a gateway: scan, quote, pay.
+extension ExchangePay {
+    private struct Offer: Decodable { let name, city, amount, price, fee, priceCurrency: String }
+    private struct Refusal: Decodable { let detail: String }
+    private struct Result: Decodable {
+        struct Leg: Decodable { let outcome: String? }
+        let status: String
+        let reason, destinationLeg: String?
+        let sourceLeg: Leg
+    }
+
+    /// - Parameter earlier: the price of the first try.
+    func payCode(as id: TransactionID, earlier: UInt64?, _ reader: SuanpanClient) async throws {
+        var text = code ?? ""
+        if let merchant {
+            let shop = try await reader.known(MerchantID(merchant), in: workspace)
+            text = try await MerchantCode(merchant: shop.id, currency: reader.currency(of: shop)).text(for: shop)
+        }
+        let (scanned, paidIn) = try await (MerchantCode(text), reader.currency(of: id.debtor, in: workspace))
+        let number = scanned.currency.number
+        try currency?.require(number, of: "the QR code")
+        try sourceCurrency?.require(paidIn, of: "debtor \(id.debtor)", flag: "--source-currency")
+        guard let units = try amount?.minorUnits(in: number) ?? scanned.amount else {
+            throw FlagError("missing: --amount, because the code leaves it to the payer")
+        }
+        guard let address = workspace.runningGateways().values.compactMap({ $0?.address }).min(),
+            let port = address.split(separator: ":").last.flatMap({ Int($0) })
+        else { throw LaunchError.failed("no gateway runs: see 'suanpan cluster status\(workspace.flag)'") }
+        let gateway = try HTTPClient(
+            host: String(address.dropFirst("https://".count).prefix { $0 != ":" }), port: port,
+            credentials: workspace.certificates.credentials(Certificates.name(of: id.instructing)))
+        defer { gateway.close() }
+        func call(_ method: HTTPMethod, _ path: String, _ body: [String: String]) async throws -> [UInt8] {
+            let request = HTTPRequest(method, path, body: JSON.text(body))
+            let response = try await gateway.send(request, timeout: .seconds(15) + options.timeout.duration)
+            let bytes = Array(response.body.readableBytesView)
+            if response.status.code < 300 { return bytes }
+            let detail = try JSON.decode(Refusal.self, from: bytes).detail
+            throw response.status.code < 500 ? LaunchError.failed(detail) : .unavailable(detail, in: workspace)
+        }
+
+        var order = ["code": text, "amount": "\(units)"]
+        let offer = try await JSON.decode(Offer.self, from: call(.POST, "/v1/quotes", order))
+        let quoted = Money(UInt64(offer.price) ?? 0, currency: paidIn)
+        Terminal.note(
+            "\(offer.name), \(offer.city): \(Money(units, currency: number)) cost \(quoted), with a fee of "
+                + "\(Money(UInt64(offer.fee) ?? 0, currency: paidIn))")
+        order["price"] = try (sourceAmount?.minorUnits(in: paidIn, flag: "--source-amount") ?? earlier).map { "\($0)" }
+        order.merge(["price": offer.price, "priceCurrency": offer.priceCurrency]) { given, _ in given }
+        Terminal.note("\(id)  paying; to retry, give this --id")
+        var status = "unknown"
+        do {
+            let bytes = try await call(.PUT, "/v1/exchanges/\(id)", order)
+            let result = try JSON.decode(Result.self, from: bytes)
+            status = result.status
+            let more =
+                status == "accepted"
+                ? "the merchant is paid with \(result.destinationLeg ?? "")" : result.reason ?? result.sourceLeg.outcome
+            let line = "\(id)  \(status): \(more ?? "no reply in time")\n"
+            Terminal.out(lines: options.output.json ? bytes : Array(line.utf8))
+        } catch {
+            // Only a refusal says that this try has paid nothing.
+            if case LaunchError.failed = error { throw error }
+            Terminal.note("\(error)")
+        }
+        if status == "accepted" { return }
+        if status != "rejected" { Terminal.note("run the command again with --id \(id), and nobody is paid twice") }
+        throw ExitCode(status == "rejected" ? ExitStatus.failed : ExitStatus.unknown)
+    }
+}

@@ -1,0 +1,72 @@
+import ClearingModel
+import GatewayModel
+import TLS
+import Testing
+import Text
+
+struct WalletOrderTests {
+    private let key = AccountKey(text: String(repeating: "07", count: 32))!
+    private let shop = Merchant(
+        id: MerchantID(5_005), acquirer: ParticipantID(2), account: 9_005, category: 5_499, name: "Tea", city: "Wuxi")
+
+    private func submission(_ reference: String = "42", to shop: Merchant? = nil, amount: Int = 7_750) throws
+        -> Submission
+    {
+        let body = #"""
+            {"code": "x", "amount": "\#(amount)", "price": "1000", "priceCurrency": "EUR", "text": "tea",
+             "debtor": {"account": "DE89370400440532013000", "name": "Zoë"}}
+            """#
+        return try WalletOrder(json: Array(body.utf8)).submission(
+            PaymentID("3-3-20261123-\(reference)")!, paying: shop ?? self.shop, in: CurrencyCode(letters: "CNY")!,
+            bill: "INV-1", through: (ParticipantID(4), ParticipantID(5)), key: key)
+    }
+
+    @Test func aRetryIsKnownAfterTheMerchantHasMoved() throws {
+        let first = try submission()
+        #expect(first.record.order == ExchangeOrder(amount: 7_750, payee: shop.acquirer, provider: ParticipantID(5)))
+        var moved = shop
+        (moved.acquirer, moved.account) = (ParticipantID(1), 7)
+        #expect(try submission().record == first.record && submission(to: moved).isRetry(of: first.record))
+        moved.id = MerchantID(5_006)
+        #expect(
+            try !submission(to: moved).isRetry(of: first.record) && !submission(amount: 7_749).isRetry(of: first.record)
+        )
+        #expect(throws: Problem.self) { try submission("order-1") }
+    }
+
+    @Test func bothLegsHaveOneMessageWhichMustFitThem() throws {
+        let source = try submission()
+        let destination = try #require(source.record.destinationLeg(in: 156))
+        func message(of record: Instruction) -> Message? { Message(bytes: source.bytes, of: record, key: key) }
+        #expect(message(of: source.record) == source.message)
+        let view = JSON.text(PaymentView(destination, nil, message: message(of: destination)))
+        for part in [
+            #""id":"\#(destination.id)""#, #""sourceLeg":"3-3-20261123-42""#, #""merchant":"5005""#,
+            #""bill":"INV-1""#, #""debtor":{"name":"Zoë","participant":5}"#, #""amount":"7750""#,
+        ] {
+            #expect(view.contains(part), "\(view)")
+        }
+
+        // A wallet that speaks the client protocol pays less than its message says, or takes another's message.
+        var (less, other) = try (submission(amount: 1).record, submission("43").record)
+        (less.digest, other.digest) = (source.record.digest, source.record.digest)
+        for record in [less, other] {
+            #expect(message(of: record) == nil && message(of: record.destinationLeg(in: 156)!) == nil)
+        }
+        #expect(message(of: source.record.destinationLeg(in: 392)!) == nil)
+    }
+
+    @Test func anExchangeIsAcceptedOnlyWithItsDestinationLeg() throws {
+        let source = try submission()
+        func status(_ outcome: Outcome, _ destination: PaymentView.Status) -> PaymentView.Status {
+            let decision = Decision(
+                outcome: outcome, status: .decided, slot: 0, window: .zero, index: .zero, shard: ShardID(1),
+                ledgerTime: .zero)
+            return ExchangeView(PaymentView(source, decision), destination: destination).status
+        }
+        for destination in [PaymentView.Status.accepted, .pending, .rejected] {
+            #expect(status(.accepted, destination) == destination)
+        }
+        #expect(status(.reserved, .pending) == .pending && status(.creditorTimeout, .pending) == .rejected)
+    }
+}
