@@ -35,6 +35,22 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/monitoring/grafana.json"
     NEXT("monitoring/prometheus.yml")
 #embed "../../../cluster/monitoring/prometheus.yml"
+    NEXT("oversight/rules/cycle.sql")
+#embed "../../../cluster/oversight/rules/cycle.sql"
+    NEXT("oversight/rules/fan-in.sql")
+#embed "../../../cluster/oversight/rules/fan-in.sql"
+    NEXT("oversight/rules/fan-out.sql")
+#embed "../../../cluster/oversight/rules/fan-out.sql"
+    NEXT("oversight/rules/large-value.sql")
+#embed "../../../cluster/oversight/rules/large-value.sql"
+    NEXT("oversight/rules/merchant-anomaly.sql")
+#embed "../../../cluster/oversight/rules/merchant-anomaly.sql"
+    NEXT("oversight/rules/structuring.sql")
+#embed "../../../cluster/oversight/rules/structuring.sql"
+    NEXT("oversight/rules/unmatched-refund.sql")
+#embed "../../../cluster/oversight/rules/unmatched-refund.sql"
+    NEXT("oversight/rules/velocity.sql")
+#embed "../../../cluster/oversight/rules/velocity.sql"
     NEXT("oversight/views/duckdb.sql")
 #embed "../../../cluster/oversight/views/duckdb.sql"
     NEXT("oversight/reports/activity.sql")
@@ -55,6 +71,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/oversight/reports/success.sql"
     NEXT("oversight/trace.sql")
 #embed "../../../cluster/oversight/trace.sql"
+    NEXT("oversight/views/spark.sql")
+#embed "../../../cluster/oversight/views/spark.sql"
     NEXT("scenarios/all-nodes-killed.yaml")
 #embed "../../../cluster/scenarios/all-nodes-killed.yaml"
     NEXT("scenarios/asymmetric-partition.yaml")

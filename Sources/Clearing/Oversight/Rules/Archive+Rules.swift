@@ -1,0 +1,101 @@
+import Text
+
+extension Archive {
+    /// Other table functions, such as `json_execute_serialized_sql`, could write to the archive.
+    private static let tableFunctions = ["range", "generate_series", "unnest", "read_csv", "read_json", "read_parquet"]
+
+    /// `Replay` puts the time of its data set into `reference`.
+    private static let replayedPayments = """
+        CREATE TEMP VIEW payments AS
+        SELECT * REPLACE (make_timestamp(reference) AS time, make_timestamp(reference)::DATE AS day)
+        FROM memory.main.payments;
+
+        """
+
+    /// Runs rules on DuckDB, one at a time. Returns a result for each, in their order.
+    ///
+    /// - Parameter replayed: whether the payments come from `Replay`, and have their time in `reference`.
+    package func run(_ rules: [Rule], replayed: Bool = false) async throws -> [Result<[Alert], RuleError>] {
+        var results: [Result<[Alert], RuleError>] = []
+        for rule in rules {
+            do {
+                try await validate(rule)
+                let query = rule.alertQuery(list: "min(payment::VARCHAR, \(Alert.mostPayments))")
+                let sql = (replayed ? Self.replayedPayments : "") + Self.findings(of: rule) + query + ";\n"
+                results.append(.success(try [Alert](json: try await output(of: sql, rule: rule))))
+            } catch let error as RuleError {
+                results.append(.failure(error))
+            }
+        }
+        return results
+    }
+
+    /// Throws a `RuleError` unless DuckDB reads the rule as one SELECT on the archive, with the columns of a rule.
+    func validate(_ rule: Rule) async throws {
+        guard rule.name.wholeMatch(of: /[A-Za-z0-9_-]+/) != nil else {
+            throw RuleError(reason: "rename the file: a rule's name has only letters, digits, '-' and '_'")
+        }
+        let allowed = Self.tableFunctions.joined(separator: ", ")
+        let sql = """
+            SET VARIABLE tree = json_serialize_sql(\(DuckDB.literal(rule.sql)));
+            CREATE TEMP TABLE functions AS
+            SELECT error('a rule may not call ' || (atom ->> '$') || ': its table functions are \(allowed)')
+            FROM json_tree(getvariable('tree')) WHERE fullkey LIKE '%.function.function_name'
+                AND (atom ->> '$') NOT IN (\(Self.tableFunctions.map(DuckDB.literal).joined(separator: ", ")));
+            \(Self.findings(of: rule))
+            SELECT CASE WHEN (getvariable('tree') ->> 'error')::BOOLEAN THEN error('a rule is one plain SELECT')
+                ELSE lower(column_name) END AS name FROM (DESCRIBE findings);
+
+            """
+        let names = try JSON.decode([[String: String]].self, from: try await output(of: sql, rule: rule))
+        if let missing = Rule.columns.first(where: { !names.contains(["name": $0]) }) {
+            throw RuleError(reason: "no column \(missing): a rule returns \(Rule.columns.joined(separator: ", "))")
+        }
+    }
+
+    /// `query` takes exactly one SELECT. As a literal, the rule cannot contain a dot command either.
+    private static func findings(of rule: Rule) -> String {
+        "CREATE TEMP VIEW findings AS FROM query(\(DuckDB.literal(rule.sql)));\n"
+    }
+
+    private func output(of sql: String, rule: Rule) async throws -> [UInt8] {
+        var output: [UInt8] = []
+        do {
+            try await run(sql, arguments: ["-json", "-cmd", "SET errors_as_json = true"]) { output += $0 }
+        } catch OversightError.duckDB(let message) {
+            throw RuleError(duckDB: message, in: rule)
+        }
+        return output
+    }
+}
+
+extension RuleError {
+    fileprivate init(duckDB message: String, in rule: Rule) {
+        guard let first = message.split(separator: "\n").first,
+            let fields = try? JSON.decode([String: String].self, from: first.utf8),
+            let reason = fields["exception_message"]
+        else {
+            self.init(reason: message)
+            return
+        }
+        self.init(reason: reason.replacing("\n", with: " "))
+        if fields["exception_type"] == "Permission" {
+            self.reason = "a rule reads only the archive. \(self.reason)"
+        } else if ["Parser", "Binder", "Catalog"].contains(fields["exception_type"]),
+            !reason.contains("single SELECT"), let offset = fields["position"].flatMap({ Int($0) })
+        {
+            // The positions of other errors are in the statement around the rule.
+            line = rule.sql.utf8.prefix(max(offset, 0)).count { $0 == UInt8(ascii: "\n") } + 1
+        }
+    }
+}
+
+extension [Alert] {
+    /// Reads an engine's result. DuckDB prints nothing if there are no rows.
+    init(json: some Collection<UInt8>) throws {
+        guard let alerts = json.isEmpty ? [] : try? JSON.decode([Alert].self, from: json) else {
+            throw RuleError(reason: "a column of the result is NULL, or has another type than in the built-in rules")
+        }
+        self = alerts.sorted { $0.id < $1.id }
+    }
+}

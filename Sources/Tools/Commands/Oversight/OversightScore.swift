@@ -1,0 +1,108 @@
+import ArgumentParser
+import ClearingModel
+import CommandSupport
+import Experiments
+import FoundationEssentials
+import LocalCluster
+import Oversight
+import SuanpanClient
+import Text
+import Workload
+
+/// Reads a file, and names it in every error.
+private func parse<Value>(_ path: String, _ read: ([UInt8]) throws -> Value) throws -> Value {
+    guard let data = FileManager.default.contents(atPath: path) else {
+        throw LaunchError.failed("cannot read \(path): give the path of a CSV file")
+    }
+    do {
+        return try read(Array(data))
+    } catch let error as FileError {
+        throw LaunchError.failed("\(path), \(error)")
+    }
+}
+
+struct OversightReplay: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "replay", abstract: "Send a labelled data set through the cluster, and write its key file.",
+        discussion: """
+            The file is CSV with the columns of the example. Its times count seconds since 1970. The payments are \
+            sent without authorisation, so use a cluster of its own, made with --no-authorisation.
+
+            Examples:
+              echo time,payer,payee,amount,merchant,pattern,payer_attempt,payee_attempt > set.csv
+              echo 1662000000,alice,bob,52.00,,fan-in,,1 >> set.csv
+              suanpan oversight replay set.csv --key key.csv
+            """)
+    @OptionGroup var location: WorkspaceOptions
+    @Argument(help: "The data set.", completion: .file(extensions: ["csv"])) var file: String
+    @Option(help: "Write the labelled accounts to this file, for 'oversight score'.", completion: .file()) var key:
+        String
+    @OptionGroup var output: OutputOptions
+
+    func run() async throws {
+        try OutputFile.requireWritable(key, flag: "key")
+        let load = try await location.workspace.loadConfiguration(plan: .maximum(seconds: 1))
+        let (sender, banks) = (load.population.instructing[0].participant, load.population.banks.map(\.participant))
+        let client = try Access.asParticipant(sender, location.workspace)
+        defer { client.close() }
+        let first = try await client.newID(debtor: banks[0], instructing: sender)
+        let number = load.population.participants.first { $0.id == sender }?.currency ?? Population.currency
+        guard let currency = CurrencyCode(number: number) else {
+            throw LaunchError.failed("participant \(sender) has no currency of ISO 4217: use a generated cluster")
+        }
+        let replay = try parse(file) { try Replay($0, banks: banks, currency: currency, first: first) }
+        try OutputFile.write(replay.key.text, to: key)
+        let counts = try await replay.send(with: client)
+        let rows = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map { [$0.key, $0.value.grouped] }
+        output.render(counts, text: Table(["outcome", "payments"], rows: rows).text)
+    }
+}
+
+struct OversightScore: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "score", abstract: "Run the risk rules, and show their precision and recall against a key file.",
+        discussion: """
+            Precision is the share of a rule's alerted accounts that the key has. Recall is the share of the attempts \
+            of its pattern in which it has alerted an account. For a pattern without a rule, any rule counts. \
+            'load --plant' and 'oversight replay' write key files. No alerts are stored.
+
+            Examples:
+              suanpan oversight export --once
+              echo attempt,pattern,participant,account,payment > empty-key.csv
+              suanpan oversight score --key empty-key.csv
+            """)
+    @OptionGroup var source: ArchiveOptions
+    @Option(help: "The key file.", completion: .file(extensions: ["csv"])) var key: String
+    @Flag(help: "The payments come from 'oversight replay': use the times of their data set.") var replayed = false
+    @OptionGroup var chosen: RuleOptions
+    @OptionGroup var output: OutputOptions
+
+    private struct Result: Encodable {
+        let scores: [Score]
+        let gaps: [Gap]
+    }
+
+    func run() async throws {
+        let (labels, archive) = (try parse(key, Label.read), try source.open())
+        let rules = try chosen.rules(of: archive)
+        let results = try await untilInterrupted { [replayed] in try await archive.run(rules, replayed: replayed) }
+        var alerts: [String: [Alert]] = [:]
+        for (rule, result) in zip(rules, results) {
+            switch result {
+            case .success(let found): alerts[rule.name] = found
+            case .failure(let error): Terminal.note("rule \(rule.name) is broken: \(error)")
+            }
+        }
+        let scores = Score.table(alerts: alerts, key: labels)
+        func share(_ value: Double?) -> String { value.map { "\(Fixed($0, 2))" } ?? "-" }
+        let rows = scores.map {
+            [
+                $0.name, $0.alerted.grouped, $0.labelled.grouped, share($0.precision), $0.attempts.grouped,
+                $0.found.grouped, share($0.recall),
+            ]
+        }
+        let header = ["rule or pattern", "alerted", "labelled", "precision", "attempts", "found", "recall"]
+        output.render(Result(scores: scores, gaps: archive.gaps), text: Table(header, rows: rows).text)
+        if alerts.count < rules.count { throw ExitCode(ExitStatus.failed) }
+    }
+}
