@@ -1,9 +1,9 @@
 import ClearingModel
-import Client
 import Foundation
 import Oversight
 import Testing
 import Text
+import Wire
 
 /// Payments between numbered accounts. Account N is at participant 100 + N % 7.
 private struct Story {
@@ -120,7 +120,8 @@ struct RuleTests {
             for (rule, result) in zip(rules, try await archive.run(rules)) {
                 #expect(try summary(result) == expected[rule.name], "\(rule.name)")
                 guard rule.name == "fan-in", let mule = try result.get().first else { continue }
-                let own = Story.all.lines.map(\.payment).filter { $0.debtorAccount == 20 || $0.creditorAccount == 20 }
+                let payments: [Instruction] = Story.all.lines.map(\.payment)
+                let own = payments.filter { [$0.debtorAccount, $0.creditorAccount].contains(20) }
                 #expect(mule.payments == own.map { "\($0.id)" }.sorted())
                 #expect(mule.participant == Story.bank(20) && mule.currency == "CNY")
             }
@@ -150,7 +151,7 @@ struct RuleTests {
                 try "SELECT \(columns) FROM payments WHERE \(condition); -- it's mine"
                     .write(toFile: "\(folder)/cycle.sql", atomically: true, encoding: .utf8)
                 let rules = try archive.rules().filter { $0.name == "cycle" }
-                try #require(rules.count == 1)
+                #expect(rules.count == 1)
                 return try archive.store(try await archive.run(rules)[0].get(), of: rules[0])
             }
             let first = try await check("amount = 5")
