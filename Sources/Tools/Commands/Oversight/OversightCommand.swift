@@ -7,5 +7,11 @@ struct OversightCommand: ParsableCommand {
             Example:
               suanpan oversight export --once
             """,
-        subcommands: [OversightTrace.self, OversightReport.self])
+        subcommands: [
+            OversightTrace.self,
+            OversightReport.self,
+            OversightCheck.self,
+            OversightReplay.self,
+            OversightScore.self,
+        ])
 }
