@@ -1,5 +1,6 @@
 # `make demo` and `make test` are enough by themselves on a fresh machine; `make verify` never writes to the sources.
 .PHONY: demo test test-clusters verify sim sweep soak chaos trials console-test monitoring-test microbench
+.PHONY: spark-test oversight-score
 .PHONY: gateway-test conformance bench docs lint fix build release clean
 
 # `make demo CONSOLE=1` also shows the cluster in the browser, and keeps it until Ctrl-C.
@@ -51,6 +52,14 @@ gateway-test:
 # Sends other people's ISO 20022 messages to a real cluster; xmllint judges what it writes. Needs SUANPAN_TEST_DATA.
 conformance:
 	@scripts/conformance.sh
+
+# Runs the risk rules on DuckDB and on Spark, and compares their alerts. Downloads PySpark.
+spark-test:
+	@scripts/spark-test.sh
+
+# Replays public laundering data through real clusters, and prints precision and recall. Needs SUANPAN_TEST_DATA.
+oversight-score:
+	@scripts/oversight-score.sh $(ARGUMENTS)
 
 # Settles windows on one real cluster while its leaders and the settlement are killed: 50 runs with a new seed.
 # `make trials ARGUMENTS="10 7"` makes ten runs with seed 7.

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandSupport
+import LocalCluster
 import Oversight
 import Text
 

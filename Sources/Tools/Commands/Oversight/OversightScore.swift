@@ -10,7 +10,7 @@ import Text
 import Workload
 
 /// Reads a file, and names it in every error.
-private func parse<Value>(_ path: String, _ read: ([UInt8]) throws -> Value) throws -> Value {
+private func readFile<Value>(_ path: String, _ read: ([UInt8]) throws -> Value) throws -> Value {
     guard let data = FileManager.default.contents(atPath: path) else {
         throw LaunchError.failed("cannot read \(path): give the path of a CSV file")
     }
@@ -50,7 +50,7 @@ struct OversightReplay: AsyncParsableCommand {
         guard let currency = CurrencyCode(number: number) else {
             throw LaunchError.failed("participant \(sender) has no currency of ISO 4217: use a generated cluster")
         }
-        let replay = try parse(file) { try Replay($0, banks: banks, currency: currency, first: first) }
+        let replay = try readFile(file) { try Replay($0, banks: banks, currency: currency, first: first) }
         try OutputFile.write(replay.key.text, to: key)
         let counts = try await replay.send(with: client)
         let rows = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map { [$0.key, $0.value.grouped] }
@@ -83,7 +83,7 @@ struct OversightScore: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (labels, archive) = (try parse(key, Label.read), try source.open())
+        let (labels, archive) = (try readFile(key, Label.read), try source.open())
         let rules = try chosen.rules(of: archive)
         let results = try await untilInterrupted { [replayed] in try await archive.run(rules, replayed: replayed) }
         var alerts: [String: [Alert]] = [:]

@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# Runs a command of `suanpan` in a cluster of its own, and leaves only the archive of its payments.
+#
+#   make-archive.sh PROGRAM ARCHIVE COMMAND [ARGUMENT...]
+set -euo pipefail
+suanpan=$1 archive=$2
+shift 2
+work=$(mktemp -d "$(dirname "$archive")/cluster.XXXXXX")
+# The cluster does not belong in the list that `suanpan cluster list` shows.
+export SUANPAN_DIR=$work/cluster XDG_STATE_HOME=$work/state
+trap '"$suanpan" cluster down >/dev/null || true; rm -rf "$work"' EXIT
+
+"$suanpan" cluster up --nodes 3 --shards 2 --gateways 0 --no-authorisation --detach >/dev/null
+# 3 means that the load generator was the bottleneck, which does not matter here.
+"$suanpan" "$@" || [ $? = 3 ]
+"$suanpan" window cut-off >/dev/null
+"$suanpan" oversight export --until-window 1 --archive "$archive" >/dev/null

@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# Replays AMLSim and AMLworld through real clusters, and scores the rules that use no amount's size. The thresholds
+# below were chosen with the argument `tuning`, which takes the other part of each set. The archives stay in
+# .build/oversight-score. With SUANPAN_BINARY, the script uses that program and builds none.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+case ${1:-} in
+    '') run=20K_fanin200cycle200 part=0 ;;
+    tuning) run=20K_cycle200 part=1 ;;
+    *) echo "usage: $0 [tuning]" >&2; exit 64 ;;
+esac
+data=${SUANPAN_TEST_DATA:-}
+if [ ! -f "$data/amlsim/$run/transactions.csv" ] || [ ! -f "$data/amlworld/patterns.csv" ]; then
+    cat >&2 <<'END'
+oversight-score: SUANPAN_TEST_DATA must name a folder with IBM's laundering data. The repository has none of it.
+  amlsim/RUN/             nodes.csv and transactions.csv of 20K_cycle200 and 20K_fanin200cycle200, from the folder
+                          `sample` of https://github.com/IBM/AMLSim
+  amlworld/patterns.csv   the patterns of HI-Small (https://github.com/IBM/AML-Data), with the columns attempt (a
+                          number), pattern, timestamp, from_bank, from_account, to_bank, to_account, amount_paid and
+                          payment_currency
+END
+    exit 1
+fi
+command -v duckdb >/dev/null || scripts/duckdb.sh
+[ -n "${SUANPAN_BINARY:-}" ] || scripts/build.sh
+suanpan=$(realpath "${SUANPAN_BINARY:-.build/release/suanpan}")
+export PATH=$PATH:$PWD/.build/duckdb
+work=$PWD/.build/oversight-score
+rm -rf "$work"
+mkdir -p "$work"
+
+# score SET FOLDER RULE:THRESHOLD=VALUE...
+score() {
+    local archive=$work/$1 change rule file
+    DATA=$2 HONEST=$work/honest duckdb -no-init -csv -nullvalue '' -cmd "SET VARIABLE data = getenv('DATA');
+        SET VARIABLE honest = getenv('HONEST'); SET VARIABLE part = $part" -f "scripts/$1.sql" >"$archive.csv"
+    printf '\n== %s\n' "$1"
+    scripts/make-archive.sh "$suanpan" "$archive" oversight replay "$archive.csv" --key "$archive-key.csv"
+    local command=("$suanpan" oversight score --archive "$archive" --key "$archive-key.csv" --replayed)
+    command+=(--rule fan-in --rule fan-out --rule cycle --rule velocity)
+    printf '\nWith the default thresholds:\n'
+    "${command[@]}"
+    shift 2
+    mkdir "$archive/rules"
+    for change in "$@"; do
+        rule=${change%%:*} change=${change#*:}
+        file=$archive/rules/$rule.sql
+        [ -f "$file" ] || cp "cluster/oversight/rules/$rule.sql" "$file"
+        grep -Eq "[0-9]+ AS ${change%=*}\b" "$file" || { echo "$rule has no threshold ${change%=*}" >&2; exit 1; }
+        sed -Ei "s/[0-9]+ AS ${change%=*}\b/${change#*=} AS ${change%=*}/" "$file"
+    done
+    printf '\nWith chosen thresholds:\n'
+    printf '  %s\n' "$@"
+    "${command[@]}"
+}
+
+scripts/make-archive.sh "$suanpan" "$work/honest" load --rate 10000 --duration 20s --batch 64 --seed $((part + 1)) \
+    >"$work/load.log" 2>&1 || { cat "$work/load.log" >&2; exit 1; }
+score amlworld "$data/amlworld" fan-in:fewest_payers=3 fan-in:percent_passed_on=0 fan-out:fewest_payees=4 \
+    cycle:fewest_hops=2
+score amlsim "$data/amlsim/$run" cycle:period_days=150 cycle:percent_apart=1
