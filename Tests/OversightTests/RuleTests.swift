@@ -136,7 +136,7 @@ struct RuleTests {
         }
         try await withArchive(story.lines) { archive in
             let alerts = try await archive.run(Rule.builtIn.filter { $0.name == "cycle" })[0].get()
-            #expect(alerts.map(\.account).sorted() == Array(1...12))
+            #expect(Set(alerts.map(\.account)) == Set((1...12).map { "\($0)" }))
         }
     }
 
@@ -157,8 +157,8 @@ struct RuleTests {
             let first = try await check("amount = 5")
             #expect(first.map(\.paymentCount) == [1_001] && first[0].payments.count == 1_000)
             #expect(try await check("amount = 5").isEmpty)
-            #expect(try await check("amount = 9").map(\.account) == [3])
-            #expect(try archive.alerts().map(\.account) == [3, 1])
+            #expect(try await check("amount = 9").map(\.account) == ["3"])
+            #expect(try archive.alerts().map(\.account) == ["3", "1"])
         }
     }
 

@@ -25,7 +25,8 @@ package struct Rule: Sendable {
             participant, account, min(currency) AS currency, CAST(max(figure) AS BIGINT) AS figure,
             count(*) AS paymentCount, \(list) AS payments
         FROM (SELECT CAST(CAST(day AS DATE) AS STRING) AS day, CAST(participant AS BIGINT) AS participant,
-                CAST(account AS BIGINT) AS account, payment, min(currency) AS currency, max(figure) AS figure
+                CAST(CAST(account AS BIGINT) AS STRING) AS account, payment, min(currency) AS currency,
+                max(figure) AS figure
             FROM findings GROUP BY 1, 2, 3, 4)
         GROUP BY day, participant, account
         """
@@ -51,8 +52,8 @@ package struct Alert: Codable, Hashable, Sendable {
     /// `YYYY-MM-DD`.
     package var day: String
     package var participant: ParticipantID
-    /// The token, signed as in SQL.
-    package var account: Int64
+    /// The token, signed as in SQL. It is text, because many readers of JSON round large numbers.
+    package var account: String
     package var currency: String
     /// The head of the rule says what it measures.
     package var figure: Int64

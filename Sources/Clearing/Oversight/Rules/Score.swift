@@ -52,14 +52,14 @@ package struct Score: Encodable, Hashable, Sendable {
 
     private struct Account: Hashable {
         let participant: ParticipantID
-        let token: Int64
+        let token: String
     }
 
     /// - Parameter alerts: by the name of each rule that has run.
     package static func table(alerts: [String: [Alert]], key: [Label]) -> [Score] {
         let alerted = alerts.mapValues { Set($0.map { Account(participant: $0.participant, token: $0.account) }) }
         let byAnyRule = Set(alerted.values.joined())
-        let account = { (label: Label) in Account(participant: label.participant, token: label.account) }
+        let account = { (label: Label) in Account(participant: label.participant, token: "\(label.account)") }
         let (labelled, patterns) = (Set(key.map(account)), Dictionary(grouping: key, by: \.pattern))
         func score(_ name: String) -> Score {
             let (own, labels) = (alerted[name] ?? [], patterns[name] ?? [])
