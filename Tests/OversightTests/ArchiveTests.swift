@@ -1,4 +1,5 @@
 import ClearingModel
+import Client
 import Foundation
 import Oversight
 import Testing
@@ -40,5 +41,131 @@ struct ArchiveTests {
                 await #expect(throws: OversightError.self) { try await archive.csv(sql) }
             }
         }
+    }
+
+    @Test func everyProductComesBackWithTheSameBytes() async throws {
+        var plain = Self.payment(1)
+        (plain.merchant, plain.reference, plain.agreement, plain.purpose, plain.acceptBy) = (3, 1 << 63, 5, 5_411, .max)
+        var wrong = Self.payment(2, amount: .max)
+        (wrong.creditor, wrong.currency) = (ParticipantID(.max), .max)
+        var asked = Self.payment(3)
+        asked.requestAuthorisation(timeout: .seconds(3))
+        let order = ExchangeOrder(amount: 700, payee: ParticipantID(4), provider: ParticipantID(5))
+        let source = Instruction.sourceLeg(Self.id(4), paying: 90, currency: 978, to: ParticipantID(6), for: order)
+        let signing = Instruction.sign(
+            Self.id(5), paying: 0, currency: 156, to: ParticipantID(2), maximumAmount: 800, validUntil: Self.day)
+        let bill = Bill(acquirer: ParticipantID(2), merchant: MerchantID(8), day: Self.day, number: 9)
+        let lines = [
+            FeedLine(plain), FeedLine(wrong, .creditorUnknown),
+            FeedLine(asked.rejecting(.accountBlocked), .accountBlocked),
+            FeedLine(source.accepting), FeedLine(source.destinationLeg(in: 156)!.expiring, .debtorTimeout),
+            FeedLine(signing.accepting(agreement: 11)), FeedLine(.refund(10, of: plain, id: Self.id(6, debtor: 2))),
+            FeedLine(.note(asked.id, resumedBy: plain.id), .noted), FeedLine(.queryOrVoid(Self.id(7)), .voided),
+            FeedLine(.claim(Claim(bill, for: plain.id, hold: 30), id: bill.claimID(0)), .noted),
+        ]
+        try await withArchive(lines) { archive in
+            var read: [FeedLine] = []
+            try await archive.outcomes(where: "true") { read += $0 }
+            #expect(read.count == lines.count && Set(read) == Set(lines))
+            #expect(try await archive.outcome(of: asked.id.note) == lines[7])
+            #expect(try await archive.outcome(of: Self.id(99)) == nil)
+            let ids = try await archive.query("SELECT id FROM outcomes", as: [String: String].self)
+            #expect(Set(ids.map { $0["id"] }) == Set(lines.map { "\($0.payment.id)" }))
+            // No column has the bytes of another field.
+            let sql = """
+                SELECT count(*) AS count FROM outcomes WHERE (merchant <> 0 OR reference <> 0 OR purpose <> 0
+                    OR agreement <> 0) AND kind NOT IN ('claim', 'sign')
+                """
+            #expect(try await archive.query(sql, as: [String: Int].self) == [["count": 1]])
+        }
+    }
+
+    @Test func damagedAndMissingFilesAreGaps() async throws {
+        let lines = (1...4).map { FeedLine(Self.payment(UInt64($0)), window: $0) }
+        try await withArchive(lines) { whole in
+            let part = URL(fileURLWithPath: "\(whole.folder)/payments/window=1/shard-1-0.parquet")
+            var bytes = try Data(contentsOf: part)
+            bytes[20] ^= 1
+            try bytes.write(to: part)
+            try FileManager.default.removeItem(atPath: "\(whole.folder)/payments/window=2")
+            try FileManager.default.removeItem(atPath: "\(whole.folder)/windows/window=4/manifest.json")
+            let archive = try Archive(folder: whole.folder)
+            let expected = [
+                "window 1: payments/window=1/shard-1-0.parquet has another SHA-256",
+                "window 2: payments/window=2/shard-1-0.parquet is missing",
+                "window 4: the manifest is missing or damaged",
+            ]
+            #expect(archive.gaps.map(\.description) == expected)
+            #expect(try await archive.csv("SELECT sequence FROM payments") == "sequence\n3\n")
+        }
+    }
+
+    @Test func aWindowThatDiffersFromItsReportOrHasNoneIsAGap() async throws {
+        try await withArchiveFolder { folder in
+            let lines = (1...4).map { FeedLine(Self.payment(UInt64($0)), window: $0) }
+            let writer = try await Self.writer(folder, writing: lines, to: 4)
+            // The same sums, but in two payments.
+            let halves = [5, 6].map { FeedLine(Self.payment($0, amount: 2_600)) }
+            let reports = [closedReport(of: halves, window: 1), nil, nil, closedReport(of: lines, window: 4)]
+            try await writer.check(reports, state: NetworkState())
+            let archive = try Archive(folder: folder)
+            let expected = [
+                "window 1: the sums differ from the closed report for 2 participants, such as 2",
+                "windows 2–3: the cluster no longer kept the closed report",
+            ]
+            #expect(archive.gaps.map(\.description).sorted() == expected && archive.completeWindows == [WindowID(4)])
+        }
+    }
+
+    @Test func partsWithoutTheirCursorAreWrittenOnce() async throws {
+        try await withArchiveFolder { folder in
+            let lines = (1...3).map { FeedLine(Self.payment(UInt64($0)), .amountOverLimit) }
+            let cursor = URL(fileURLWithPath: "\(folder)/cursor")
+            try await Self.writer(folder, writing: [lines[0]], to: 1)
+            let stored = try Data(contentsOf: cursor)
+            try await Self.writer(folder, writing: [lines[1]], to: 2)
+            try await Self.writer(folder, writing: [lines[2]], to: 3)
+            try stored.write(to: cursor)
+            try await Self.writer(folder, writing: Array(lines[1...]), to: 3).check([[]], state: NetworkState())
+            let sequences = try await Archive(folder: folder).csv("SELECT sequence FROM outcomes ORDER BY 1")
+            #expect(sequences == "sequence\n1\n2\n3\n")
+        }
+    }
+
+    @Test func oneBatchMayHaveHundredsOfWindows() async throws {
+        try await withArchiveFolder { folder in
+            let lines = (1...130).map { FeedLine(Self.payment(UInt64($0)), window: $0) }
+            try await Self.writer(folder, writing: lines, to: 130)
+            let count = try await DuckDB().run("SELECT count(DISTINCT sequence) AS n FROM '\(folder)/payments/*/*'")
+            #expect(String(decoding: count, as: UTF8.self) == "n\n130\n")
+        }
+    }
+
+    @Test func anArchiveHasOneWriterAndOneCluster() async throws {
+        func refusal(_ folder: String, cluster: Int) async -> String {
+            let error = await #expect(throws: OversightError.self) {
+                try await ArchiveWriter(folder: folder, start: .sample(0, cluster: cluster), duckDB: DuckDB())
+            }
+            return error?.description ?? ""
+        }
+        try await withArchiveFolder { folder in
+            #expect(throws: OversightError.noArchive(folder: folder)) { try Archive(folder: folder) }
+            do {
+                let first = try await Self.writer(folder, writing: [], to: 0)
+                #expect(await refusal(folder, cluster: 1).contains("another exporter"))
+                withExtendedLifetime(first) {}
+            }
+            #expect(await refusal(folder, cluster: 2).contains("another cluster"))
+        }
+    }
+
+    @discardableResult
+    private static func writer(_ folder: String, writing lines: [FeedLine], to next: Int) async throws -> ArchiveWriter
+    {
+        let writer = try await ArchiveWriter(folder: folder, start: .sample(0), duckDB: DuckDB())
+        var batch = OutcomeBatch(cursor: .sample(next))
+        batch.append(lines)
+        try await writer.write(batch)
+        return writer
     }
 }

@@ -22,7 +22,7 @@ package struct Archive: Sendable {
     /// DuckDB writes to temporary files what does not fit.
     package var memoryLimit = "1500MB"
     private var manifests: [Manifest] = []
-    let cluster: ClusterID?
+    package let cluster: ClusterID?
 
     /// - Parameter hashesAll: otherwise only files are hashed that were touched after their manifest.
     package init(folder path: String, hashesAll: Bool = false) throws {

@@ -24,9 +24,10 @@ struct ArchiveFolder: Sendable {
         status(folder) == nil ? [] : try FileManager.default.contentsOfDirectory(atPath: self[folder]).sorted()
     }
 
-    /// The numbers of the folders `window=N` in a folder.
-    func windows(in folder: String) throws -> [UInt32] {
-        try names(in: folder).compactMap { UInt32($0.trimmingPrefix("window=")) }.sorted()
+    /// The folders `NAME=NUMBER` in a folder.
+    func numbered(in folder: String) throws -> [(number: UInt32, path: String)] {
+        try names(in: folder).compactMap { name in UInt32(name.drop { !$0.isNumber }).map { ($0, "\(folder)/\(name)") }
+        }
     }
 
     /// `nil` = there is no such file. Unlike the modification time, no program can set the time of the last change.
@@ -37,16 +38,8 @@ struct ArchiveFolder: Sendable {
     }
 
     func read(_ name: String) throws -> [UInt8] {
-        try with(name, "read", .readOnly) { file in
-            try [UInt8](unsafeUninitializedCapacity: status(name)?.bytes ?? 0) { bytes, count in
-                while case let more = try file.read(
-                    into: .init(rebasing: UnsafeMutableRawBufferPointer(bytes)[count...])),
-                    more > 0
-                {
-                    count += more
-                }
-            }
-        }
+        guard let content = FileManager.default.contents(atPath: self[name]) else { throw failure("read", name, errno) }
+        return Array(content)
     }
 
     /// `nil` = there is no such file.
@@ -96,14 +89,14 @@ struct ArchiveFolder: Sendable {
         try with(name, "sync", .readOnly) { if fsync($0.rawValue) != 0 { throw Errno(rawValue: errno) } }
     }
 
-    private func with<Result>(
+    private func with(
         _ name: String, _ action: String, _ mode: FileDescriptor.AccessMode,
-        _ options: FileDescriptor.OpenOptions = [], _ body: (FileDescriptor) throws -> Result
-    ) throws -> Result {
+        _ options: FileDescriptor.OpenOptions = [], _ body: (FileDescriptor) throws -> Void
+    ) throws {
         do {
             let file = try FileDescriptor.open(
                 self[name], mode, options: options.union(.closeOnExec), permissions: .init(rawValue: 0o666))
-            return try file.closeAfter { try body(file) }
+            try file.closeAfter { try body(file) }
         } catch let error as Errno {
             throw failure(action, name, error.rawValue)
         }

@@ -60,20 +60,21 @@ package struct DuckDB: Sendable {
 
     /// Passes the output to `receive` as it comes. DuckDB must take all input before it writes much.
     func run(_ arguments: [String], input: [[UInt8]], receive: ([UInt8]) throws -> Void) async throws {
-        var options = PlatformOptions()
-        // Ctrl-C reaches only the parent, which may want the child to finish.
-        options.processGroupID = 0
+        var isSent = true
         let result = try await Subprocess.run(
-            .path(FilePath(path)), arguments: Arguments(Self.plain + arguments), platformOptions: options,
-            input: .inputWriter, output: .sequence, error: .string(limit: 1 << 20)
+            .path(FilePath(path)), arguments: Arguments(Self.plain + arguments),
+            environment: .inherit.updating(["DUCKDB_AGENT_MODE": "0"]), input: .inputWriter, output: .sequence,
+            error: .string(limit: 1 << 20)
         ) { process in
             // A write fails if DuckDB has ended early. Then its status and message say why.
-            for chunk in input { guard (try? await process.standardInputWriter.write(chunk)) != nil else { break } }
+            for chunk in input where isSent {
+                isSent = (try? await process.standardInputWriter.write(chunk)) == chunk.count
+            }
             try await process.standardInputWriter.finish()
             for try await buffer in process.standardOutput { try receive(buffer.withUnsafeBytes { Array($0) }) }
         }
         try Task.checkCancellation()
-        guard !result.terminationStatus.isSuccess else { return }
+        guard !result.terminationStatus.isSuccess || !isSent else { return }
         let message = result.standardError.split(separator: "\n").joined(separator: "\n")
         throw OversightError.duckDB(message.isEmpty ? "\(path) has ended: \(result.terminationStatus)" : message)
     }

@@ -7,8 +7,8 @@ struct OutcomeRows {
     static let sides = ["nobody", "debtor", "creditor"]
     /// No row has more bytes.
     private static let longest = 768
-    private static let outcomes = (0...UInt8.max).map { Array(Outcome.name(of: $0).utf8) }
-    private static let kinds = (0...UInt8.max).map { code in
+    static let outcomes = (0...UInt8.max).map { Array(Outcome.name(of: $0).utf8) }
+    static let kinds = (0...UInt8.max).map { code in
         var record = Instruction.queryOrVoid(.none)
         record.kindCode = code
         return Array("\(record.kind.map { "\($0)" } ?? "\(code)"),\(record.act.map { "\($0)" } ?? "")".utf8)
@@ -18,7 +18,7 @@ struct OutcomeRows {
 
     private var end: UnsafeMutablePointer<UInt8>
 
-    static func csv(_ lines: [FeedLine]) -> [UInt8] {
+    static func csv(_ lines: ArraySlice<FeedLine>) -> [UInt8] {
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: lines.count * longest + 1) { buffer in
             let start = buffer.baseAddress!
             var rows = OutcomeRows(end: start)

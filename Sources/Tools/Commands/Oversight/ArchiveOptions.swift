@@ -2,20 +2,43 @@ import ArgumentParser
 import CommandSupport
 import LocalCluster
 import Oversight
+import SuanpanClient
+
+/// `--archive`, for commands that have `--dir` already.
+struct ArchiveOption: ParsableArguments {
+    @Option(help: "The archive's folder (default: oversight, in the workspace).", completion: .directory)
+    var archive: String?
+
+    func folder(in workspace: Workspace) -> String { archive ?? "\(workspace.root)/oversight" }
+
+    /// The archive that has what this cluster no longer keeps. `nil` = none was named, and the workspace has none.
+    func fallback(for client: SuanpanClient, in workspace: Workspace) throws -> Archive? {
+        let folder = folder(in: workspace)
+        guard archive != nil || FileStore.exists(folder) else { return nil }
+        let opened = try Archive(folder: folder).namingGaps()
+        if opened.cluster == client.topology.cluster { return opened }
+        Terminal.note("\(folder) has the archive of another cluster, so it is not read")
+        return nil
+    }
+}
 
 /// Where the archive is. It includes `--dir`.
 struct ArchiveOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "The archive's folder (default: oversight, in the workspace).", completion: .directory)
-    var archive: String?
+    @OptionGroup var option: ArchiveOption
 
     var workspace: Workspace { location.workspace }
-    var folder: String { archive ?? "\(workspace.root)/oversight" }
+    var folder: String { option.folder(in: workspace) }
 
     /// Opens the archive, and names its gaps on standard error.
     func open(hashesAll: Bool = false) throws -> Archive {
-        let opened = try Archive(folder: folder, hashesAll: hashesAll)
-        for gap in opened.gaps { Terminal.note("gap in the archive: \(gap)") }
-        return opened
+        try Archive(folder: folder, hashesAll: hashesAll).namingGaps()
+    }
+}
+
+extension Archive {
+    fileprivate func namingGaps() -> Archive {
+        for gap in gaps { Terminal.note("gap in the archive: \(gap)") }
+        return self
     }
 }

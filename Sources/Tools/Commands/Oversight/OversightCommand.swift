@@ -8,6 +8,8 @@ struct OversightCommand: ParsableCommand {
               suanpan oversight export --once
             """,
         subcommands: [
+            ExportCommand.self,
+            SQLCommand.self,
             OversightTrace.self,
             OversightReport.self,
             OversightCheck.self,

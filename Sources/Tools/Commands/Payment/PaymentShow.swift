@@ -4,6 +4,7 @@ import Client
 import CommandSupport
 import GatewayModel
 import LocalCluster
+import Oversight
 import Text
 import Wire
 
@@ -11,7 +12,8 @@ struct PaymentShow: PaymentRetry {
     static let configuration = CommandConfiguration(
         commandName: "show", abstract: "Show a payment, its outcome, and what to do next.",
         discussion: """
-            Its debtor, instructing participant and creditor may look too (--as). Others find nothing.
+            Its debtor, instructing participant and creditor may look too (--as). Others find nothing. A day \
+            that the cluster no longer keeps is read from the archive, for the regulator only.
 
             Exit codes: 0 accepted, 1 rejected, voided or not found, 2 unknown or awaiting authorisation.
 
@@ -24,6 +26,7 @@ struct PaymentShow: PaymentRetry {
     var viewer: ParticipantOption?
     @Flag(help: "If it has no final outcome yet, void it: it can never be paid.") var void = false
     @OptionGroup var options: PaymentOptions
+    @OptionGroup var archive: ArchiveOption
 
     var isRepeated: Bool { true }
 
@@ -41,12 +44,18 @@ struct PaymentShow: PaymentRetry {
         // A void must not cancel another payment with the same sequence.
         if void, payment.check != nil { try await payment.require(client.send(FetchRequest(id)).payment) }
         var fetched: FetchReply?
-        let result = try await RecordResult {
+        var result = try await RecordResult {
             let voided = void ? try await client.submit(.queryOrVoid(id)) : nil
             do { fetched = try await client.send(FetchRequest(id)) } catch  where voided != nil {
                 // The outcome is known. So no error may hide it.
             }
             return voided ?? fetched!.decision
+        }
+        if case .expired = result, viewer == nil, let archive = try archive.fallback(for: client, in: workspace) {
+            let line = try await archive.outcome(of: id)
+            let place = line == nil ? "in no complete window of" : "read from"
+            Terminal.note("the cluster no longer keeps this day; the payment is \(place) the archive \(archive.folder)")
+            if let line { (result, fetched) = (.decided(line.decision), FetchReply(line.decision, line.payment)) }
         }
         try payment.require(fetched?.payment)
         let report = PaymentReport(id, result, to: fetched?.payment?.creditor, isRepeated: true, in: workspace)

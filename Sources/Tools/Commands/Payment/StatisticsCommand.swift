@@ -2,6 +2,7 @@ import ArgumentParser
 import ClearingModel
 import CommandSupport
 import LocalCluster
+import Oversight
 import Settlement
 import Text
 
@@ -11,27 +12,46 @@ struct StatisticsCommand: AsyncParsableCommand {
         abstract: "Show how many failed purchases were recovered, by bank and reason.",
         discussion: """
             A purchase counts once, for the bank and the reason of its first failure. It is recovered if a later \
-            payment for it is accepted. Failures that cannot be resumed are left out.
+            payment for it is accepted. Failures that cannot be resumed are left out. Days that the cluster no longer \
+            keeps are read from the archive.
 
             Example:
               suanpan payment statistics
             """)
     @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var archive: ArchiveOption
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = location.workspace
         let client = try Access.asRegulator(workspace)
         defer { client.close() }
-        let past = try await client.pastPayments(
+        // Each shard forgets whole days, and at its own time.
+        var kept: Set<Int> = []
+        var past = try await client.pastPayments(
             of: .none, .instructed, from: client.clearingShards, in: workspace, into: Recoveries()
-        ) { recoveries, lines in recoveries.receive(lines) }
-        if past.isExpired { Terminal.note("only the business days that the cluster still keeps are counted") }
-        let last = past.collected.lastPayments
-        let accepted = zip(last, try await client.query(last)).filter {
-            $1.status == .decided && $1.outcome == .accepted
+        ) { recoveries, lines in
+            recoveries.receive(lines)
+            for line in lines where line.decision.outcome != .accepted {
+                kept.insert(Int(line.decision.shard.rawValue) << 16 | Int(line.payment.id.day.rawValue))
+            }
         }
-        output.render(Statistics(past.collected.rows(accepted: Set(accepted.map { $0.0 }))))
+        var accepted: Set<TransactionID> = []
+        if past.isExpired, let archive = try archive.fallback(for: client, in: workspace) {
+            Terminal.note("days that the cluster no longer keeps are read from the archive \(archive.folder)")
+            let failures = "outcome <> 'accepted' AND shard * 65536 + (day - DATE '1970-01-01') NOT IN \([0] + kept)"
+            try await archive.outcomes(where: failures) { past.collected.receive($0) }
+            let successors = "outcome = 'accepted' AND id IN (SELECT related_id FROM outcomes WHERE kind = 'note')"
+            try await archive.outcomes(where: successors) { accepted.formUnion($0.map(\.payment.id)) }
+        } else if past.isExpired {
+            Terminal.note("only the business days that the cluster still keeps are counted")
+        }
+        let last = past.collected.lastPayments
+        for (id, decision) in zip(last, try await client.query(last))
+        where decision.status == .decided && decision.outcome == .accepted {
+            accepted.insert(id)
+        }
+        output.render(Statistics(past.collected.rows(accepted: accepted)))
     }
 }
 

@@ -4,6 +4,7 @@ import CommandSupport
 import Foundation
 import GatewayModel
 import LocalCluster
+import Oversight
 import Settlement
 import SuanpanClient
 import Text
@@ -13,38 +14,57 @@ import Wire
 struct StatementOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "A closed window. Windows are numbered from 1.") var window: WindowID
+    @OptionGroup var archive: ArchiveOption
 
-    /// Reads the subscriptions of all shards, until it has what the closed report says.
     func statement(of participant: ParticipantID) async throws -> Statement {
         let workspace = location.workspace
         let client = try Access.asRegulator(workspace)
         defer { client.close() }
         let currency = try await client.currency(of: participant, in: workspace)
-        try await client.requireCutOff(window, in: workspace)
-        let report = try await client.report(of: client.topology.slots.home(of: participant), window: window)
-        try Settlement.requireClosed(window, [report])
-        let row = report.rows.first { $0.participant == participant }
-        // A closed window has no payments behind the present ends of the logs.
-        var past = try await client.pastPayments(
-            of: participant, [.debits, .credits], from: client.clearingShards, in: workspace,
-            into: StatementCollector(participant: participant, window: window), until: { $0.isComplete(row) }
-        ) { collector, lines in collector.receive(lines) }
-        let sums = past.collected.sums
-        guard past.collected.isComplete(row) else {
-            let booked = row.map { $0.debitCount + $0.creditCount } ?? 0
-            throw LaunchError.failed(
-                "the closed window has \(booked) payments of participant \(participant), and the shards have sent "
-                    + "\(sums.debitCount + sums.creditCount). "
-                    + (past.isExpired
-                        ? "The cluster no longer keeps the payments of all days of this window"
-                        : "Run 'suanpan audit\(workspace.flag)', keep the data, and report this as a bug"))
-        }
+        var collector = try await collect(participant, with: client)
+        let sums = collector.sums
         let names = await ParticipantNames(of: [participant], in: workspace)
         Terminal.note(
             "window \(window), participant \(names.label(participant)): "
                 + "\(sums.debitCount.counted("debit")) totalling \(Money(sums.debits, currency: currency)), "
                 + "\(sums.creditCount.counted("credit")) totalling \(Money(sums.credits, currency: currency))")
-        return past.collected.take()
+        return collector.take()
+    }
+
+    /// Reads the subscriptions of all shards, until it has what the closed report says.
+    private func collect(_ participant: ParticipantID, with client: SuanpanClient) async throws -> StatementCollector {
+        let workspace = location.workspace
+        try await client.requireCutOff(window, in: workspace)
+        let report = try await client.report(of: client.topology.slots.home(of: participant), window: window)
+        if report.result == .forgotten, let archived = try await archived(participant, client) { return archived }
+        try Settlement.requireClosed(window, [report])
+        let row = report.rows.first { $0.participant == participant }
+        // A closed window has no payments behind the present ends of the logs.
+        let past = try await client.pastPayments(
+            of: participant, [.debits, .credits], from: client.clearingShards, in: workspace,
+            into: StatementCollector(participant: participant, window: window), until: { $0.isComplete(row) }
+        ) { collector, lines in collector.receive(lines) }
+        if past.collected.isComplete(row) { return past.collected }
+        if past.isExpired, let archived = try await archived(participant, client) { return archived }
+        let (sums, booked) = (past.collected.sums, row.map { $0.debitCount + $0.creditCount } ?? 0)
+        throw LaunchError.failed(
+            "the closed window has \(booked) payments of participant \(participant), and the shards have sent "
+                + "\(sums.debitCount + sums.creditCount). "
+                + (past.isExpired
+                    ? "The cluster no longer keeps the payments of all days of this window, and no archive has it"
+                    : "Run 'suanpan audit\(workspace.flag)', keep the data, and report this as a bug"))
+    }
+
+    /// `nil` = no archive has the complete window.
+    private func archived(_ participant: ParticipantID, _ client: SuanpanClient) async throws -> StatementCollector? {
+        guard let archive = try archive.fallback(for: client, in: location.workspace),
+            archive.completeWindows.contains(window)
+        else { return nil }
+        Terminal.note("the cluster no longer keeps this window; it is read from the archive \(archive.folder)")
+        var collector = StatementCollector(participant: participant, window: window)
+        let condition = "settlement_window = \(window) AND \(participant) IN (debtor, creditor)"
+        try await archive.outcomes(where: condition) { collector.receive($0) }
+        return collector
     }
 }
 
@@ -53,7 +73,7 @@ struct StatementCommand: AsyncParsableCommand {
         commandName: "statement", abstract: "Write a participant's statement of a closed window, as CSV.",
         discussion: """
             A line has id, type, amount, currency, counterparty, the record's reference, time (UTC) and window. \
-            Deposits and withdrawals are in no window.
+            Deposits and withdrawals are in no window. A window that the cluster no longer keeps is read from the archive.
 
             \(WindowCommand.examples("statement 17 --window 1"))
             """)

@@ -1,0 +1,100 @@
+import ClearingModel
+import Text
+import Wire
+
+extension ArchiveWriter {
+    private struct Comparison: Decodable {
+        var window: UInt32
+        var outcomes: Int
+        /// The participants whose sums or counts are not those of the report.
+        var differing: [UInt32]
+    }
+
+    /// Gives each of the next windows a manifest, or a gap if its parts differ from its report.
+    ///
+    /// - Parameter reports: the rows of all shards, for each window; `nil` = the cluster no longer keeps the report.
+    /// - Returns: the windows that are complete now.
+    /// - Precondition: all outcomes of these windows are written.
+    @discardableResult
+    package func check(
+        _ reports: [[SettlementRow]?], state: NetworkState
+    ) async throws -> [(window: UInt32, outcomes: Int)] {
+        let (windows, staging) = (Array(zip((checked + 1)..., reports)), try Staging(in: folder))
+        // After a crash, a window may have its manifest already.
+        let lost = windows.filter { $1 == nil && folder.status(ArchiveFolder.manifest($0)) == nil }.map(\.0)
+        for window in lost { try await addGap(window...window, "the cluster no longer kept the closed report") }
+        let found = try await compare(windows.compactMap { window, rows in rows.map { (window, $0) } }, state, staging)
+        for one in found {
+            guard let first = one.differing.first else {
+                try await writeManifest(one.window, outcomes: one.outcomes, staging)
+                continue
+            }
+            let participants = "\(one.differing.count.counted("participant")), such as \(first)"
+            try await addGap(one.window...one.window, "the sums differ from the closed report for \(participants)")
+        }
+        try await store(checked: checked + UInt32(reports.count))
+        return found.filter(\.differing.isEmpty).map { ($0.window, $0.outcomes) }
+    }
+
+    /// Stages the tables of the windows, and adds up what their parts really contain.
+    private func compare(
+        _ reports: [(window: UInt32, rows: [SettlementRow])], _ state: NetworkState, _ staging: Staging
+    ) async throws -> [Comparison] {
+        guard !reports.isEmpty else { return [] }
+        var sql = Staging.settings
+        for (name, rows) in state.tables {
+            sql += "CREATE TABLE \(name) AS \(try staging.query(name, rows: rows, file: name));\n"
+            for (window, _) in reports {
+                sql += staging.copy(Self.rows("FROM \(name)", of: window), to: "\(name)-\(window)")
+            }
+        }
+        for (window, rows) in reports {
+            let query = try staging.query("reports", rows: rows.map(\.fields), file: "\(window)")
+            sql += staging.copy(Self.rows(query, of: window), to: "reports-\(window)")
+        }
+        func read(_ paths: [String]) -> String {
+            let list = paths.map { DuckDB.literal(folder[$0]) }.joined(separator: ", ")
+            return "read_parquet([\(list)], hive_partitioning = false)"
+        }
+        let parts = try ["schema/outcomes.parquet"] + reports.flatMap { try self.parts(of: $0.window) }
+        sql += """
+            WITH parts AS NOT MATERIALIZED (FROM \(read(parts))),
+            pairs AS (SELECT settlement_window, debtor, creditor, sum(amount) AS amount, count(*) AS count FROM parts
+                WHERE outcome = 'accepted' AND creditor <> 0 AND amount > 0 GROUP BY ALL),
+            sides AS (SELECT settlement_window, participant, debits, credits, debit_count, credit_count
+                FROM \(read(reports.map { "\(staging.path)/reports-\($0.window)" }))
+                UNION ALL SELECT settlement_window, debtor, -amount, 0, -count, 0 FROM pairs
+                UNION ALL SELECT settlement_window, creditor, 0, -amount, 0, -count FROM pairs),
+            differences AS (SELECT settlement_window, participant FROM sides GROUP BY ALL
+                HAVING sum(debits) <> 0 OR sum(credits) <> 0 OR sum(debit_count) <> 0 OR sum(credit_count) <> 0),
+            counts AS (SELECT settlement_window, count(*) AS count FROM parts GROUP BY ALL)
+            SELECT w AS window, coalesce(count, 0) AS outcomes,
+                ARRAY(SELECT participant FROM differences d WHERE d.settlement_window = w ORDER BY 1) AS differing
+            FROM unnest(\(reports.map(\.window))) t(w) LEFT JOIN counts ON settlement_window = w ORDER BY w;
+            """
+        return try JSON.decode(from: try await duckDB.run(sql, format: "-json"))
+    }
+
+    private func writeManifest(_ window: UInt32, outcomes: Int, _ staging: Staging) async throws {
+        let tables = Archive.tables.map {
+            ("\(staging.path)/\($0)-\(window)", "\(ArchiveFolder.tables(window))/\($0).parquet")
+        }
+        try await publish(tables, from: staging)
+        try await onThread { [folder, paths = try parts(of: window) + tables.map(\.1)] in
+            let files = try paths.map { try Manifest.File($0, in: folder) }
+            let manifest = Manifest(window: window, outcomes: outcomes, files: files)
+            try folder.store(manifest, as: ArchiveFolder.manifest(window))
+        }
+    }
+
+    private func parts(of window: UInt32) throws -> [String] {
+        let parts = ArchiveFolder.parts(window)
+        return try folder.names(in: parts).filter { $0.hasSuffix(".parquet") }.map { "\(parts)/\($0)" }
+    }
+}
+
+extension SettlementRow {
+    fileprivate var fields: [Any] {
+        [participant, Money.letters(currency), debits, credits, debitCount, creditCount, due]
+    }
+}

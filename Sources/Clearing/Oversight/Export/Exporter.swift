@@ -1,0 +1,221 @@
+import ClearingModel
+import Client
+import SuanpanClient
+import Synchronization
+import Wire
+
+/// Copies all outcomes of a cluster into an archive. docs/internals/decisions/0029-export.md says why it works so.
+///
+/// ```
+///   receive ──batch in memory──▶ write ──parts, cursor──▶ check ──▶ manifest or gap
+///                                  ▲                        │
+///                                  └──"write up to here"────┘ ◀── closed reports
+/// ```
+package final class Exporter: Sendable {
+    package enum Goal: Sendable {
+        /// All outcomes so far are written, and all windows are checked that were cut off.
+        case present
+        case window(WindowID)
+    }
+
+    package enum Event: Sendable {
+        /// `lag` is the time from the decision of the oldest outcome until it was durable.
+        case written(outcomes: Int, lag: Duration)
+        case complete(window: UInt32, outcomes: Int)
+        case gap(Gap)
+        case waiting(String)
+    }
+
+    private struct Shared {
+        var batch: OutcomeBatch
+        /// A window waits for the outcomes before this cursor.
+        var wanted: FeedCursor?
+        var reported: Set<Gap>
+    }
+
+    /// A batch of this size is written at once: about 60 MB. At twice the size, the feed waits.
+    private static let batchSize = 250_000
+    private static let longestWait = Duration.seconds(60)
+    private static let windowsOfOneCheck: UInt32 = 128
+
+    private let client: SuanpanClient
+    private let writer: ArchiveWriter
+    private let emit: @Sendable (Event) -> Void
+    private let shared: Mutex<Shared>
+
+    /// - Parameter client: has a regulator's certificate.
+    package init(_ client: SuanpanClient, folder: String, emit: @escaping @Sendable (Event) -> Void) async throws {
+        let writer = try await ArchiveWriter(folder: folder, start: .start(of: client.topology), duckDB: DuckDB())
+        (self.client, self.writer, self.emit) = (client, writer, emit)
+        shared = Mutex(Shared(batch: OutcomeBatch(cursor: writer.cursor), reported: Set(writer.gaps)))
+    }
+
+    /// Runs until the goal is reached; without one, until it is cancelled.
+    ///
+    /// - Returns: all gaps that the exporter has ever found.
+    package func run(until goal: Goal?) async throws -> [Gap] {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { try await self.receive() }
+            group.addTask { try await self.write() }
+            group.addTask { try await self.check(until: goal) }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
+        reportGaps()
+        return writer.gaps
+    }
+
+    private func receive() async throws {
+        /// The shards whose next outcome says up to which window something may be missing.
+        var expired: Set<ShardID> = []
+        do {
+            for try await events in client.events(filter: .instructed, from: writer.cursor) {
+                if events.mayHaveGaps { expired.insert(events.shard) }
+                let line = events.mayHaveGaps ? events.events.last : events.events.first
+                shared.withLock { shared in
+                    shared.batch.append(events.events)
+                    shared.batch.cursor = events.cursor
+                    guard events.mayHaveGaps || line != nil && expired.remove(events.shard) != nil else { return }
+                    let window = line?.decision.window.rawValue ?? 0
+                    shared.batch.expiredThrough = max(shared.batch.expiredThrough ?? 0, window)
+                }
+                while shared.withLock({ $0.batch.count >= 2 * Self.batchSize }) { try await pause() }
+            }
+        } catch ClientError.refused(let refusal) where refusal.code == .cursorAhead {
+            throw OversightError.invalid(
+                "the archive has payments that shard \(refusal.shard) has lost, as after an unsafe recovery: keep it, "
+                    + "and export to another --archive")
+        }
+        throw CancellationError()
+    }
+
+    private func write() async throws {
+        var due = ContinuousClock.now + Self.longestWait
+        while true {
+            let stored = writer.cursor
+            let batch = shared.withLock { shared -> OutcomeBatch? in
+                let batch = shared.batch
+                let isWanted = shared.wanted.map { covers(batch.cursor, $0) && !covers(stored, $0) } ?? false
+                guard isWanted || batch.count >= Self.batchSize || due < .now else { return nil }
+                shared.batch = OutcomeBatch(cursor: batch.cursor)
+                return batch
+            }
+            guard let batch else {
+                try await pause()
+                continue
+            }
+            due = .now + Self.longestWait
+            try await writer.write(batch)
+            reportGaps()
+            guard let oldest = batch.oldest else { continue }
+            let lag = max(Int64(Clocks.wall().rawValue) - Int64(oldest.rawValue), 0)
+            emit(.written(outcomes: batch.count, lag: .microseconds(lag)))
+        }
+    }
+
+    private func check(until goal: Goal?) async throws {
+        var (last, end): (UInt32?, FeedCursor?)
+        if case .window(let window) = goal { last = window.rawValue }
+        if case .present = goal { (last, end) = (try await client.windows().open.rawValue - 1, try await logEnds()) }
+        // The reports are fetched early, because the cluster may forget them before the feed has caught up.
+        var closed: [(reports: [[SettlementRow]?], end: FeedCursor)] = []
+        var problem: String?
+        while writer.checked < last ?? .max || end.map({ !covers(writer.cursor, $0) }) ?? false {
+            do {
+                let known = writer.checked + UInt32(closed.reduce(0) { $0 + $1.reports.count })
+                let reports = try await reports(after: known, through: last ?? .max)
+                if !reports.isEmpty { closed.append((reports, try await logEnds())) }
+                shared.withLock { [wanted = closed.first?.end ?? end] in $0.wanted = wanted }
+                let ready = closed.prefix { covers(writer.cursor, $0.end) }
+                if !ready.isEmpty {
+                    let complete = try await writer.check(ready.flatMap(\.reports), state: try await networkState())
+                    closed.removeFirst(ready.count)
+                    reportGaps()
+                    for (window, outcomes) in complete { emit(.complete(window: window, outcomes: outcomes)) }
+                }
+                problem = nil
+            } catch let error as ClientError where goal == nil || end == nil {
+                try Task.checkCancellation()
+                if case .misconfigured = error { throw error }
+                if problem != "\(error)" { emit(.waiting("\(error)")) }
+                problem = "\(error)"
+            }
+            try await Task.sleep(for: .milliseconds(250))
+        }
+    }
+
+    private func pause() async throws { try await Task.sleep(for: .milliseconds(50)) }
+
+    private func covers(_ cursor: FeedCursor, _ other: FeedCursor) -> Bool {
+        client.clearingShards.allSatisfy { cursor[$0] >= other[$0] }
+    }
+
+    private func reportGaps() {
+        for gap in writer.gaps where shared.withLock({ $0.reported.insert(gap).inserted }) { emit(.gap(gap)) }
+    }
+
+    // MARK: - Requests
+
+    /// The reports of the next windows that all shards have closed. `nil` = a shard has forgotten it.
+    private func reports(after known: UInt32, through last: UInt32) async throws -> [[SettlementRow]?] {
+        let last = min(last, try await client.windows().open.rawValue - 1, known + Self.windowsOfOneCheck)
+        var reports: [[SettlementRow]?] = []
+        for window in stride(from: known + 1, through: last, by: 1) {
+            var rows: [SettlementRow]? = []
+            for shard in client.clearingShards {
+                let report = try await client.report(of: shard, window: WindowID(window))
+                if report.result == .notClosed { return reports }
+                if report.result == .found { rows? += report.rows } else { rows = nil }
+            }
+            reports.append(rows)
+        }
+        return reports
+    }
+
+    /// Where the logs end now. The windows that were closed before have no outcome behind it.
+    private func logEnds() async throws -> FeedCursor {
+        var ends = FeedCursor.start(of: client.topology)
+        let probes = client.clearingShards.map { LogEndProbe(of: $0, in: client.topology.cluster) }
+        for (shard, result) in zip(client.clearingShards, await client.send(all: probes)) {
+            guard case .failure(.refused(let refusal)) = result, refusal.code == .cursorAhead,
+                let end = refusal.message.firstMatch(of: /is (\d+),/).flatMap({ UInt64($0.1) })
+            else {
+                _ = try result.get()
+                throw OversightError.invalid("shard \(shard) does not say where its log ends")
+            }
+            ends[shard] = Ordinal(end)
+        }
+        return ends
+    }
+
+    private func networkState() async throws -> NetworkState {
+        let participants = try await client.allParticipants()
+        var positions: [PositionReply] = []
+        for first in stride(from: 0, to: participants.count, by: 256) {
+            let requests = participants[first...].prefix(256).map { PositionRequest(participant: $0.id) }
+            positions += try await client.send(all: requests).map { try $0.get() }
+        }
+        return NetworkState(
+            participants: participants, profiles: try await client.profiles(), merchants: try await client.merchants(),
+            positions: positions.filter { $0.status != nil }, time: Clocks.wall())
+    }
+}
+
+/// A subscription with a cursor beyond every log. Only a leader that a quorum has confirmed refuses it, and names the
+/// end of its log. A subscription "from now on" would not do: a follower that lags may serve it.
+private struct LogEndProbe: Request {
+    /// It never comes.
+    typealias Reply = ReportReply
+    static let frameType = FrameType.subscribe
+    static let blank = LogEndProbe(of: .directory, in: .blank)
+
+    private var subscription: Subscribe
+    var senders: Senders { .overseers }
+
+    init(of shard: ShardID, in cluster: ClusterID) {
+        subscription = Subscribe(shard: shard, cluster: cluster, next: Ordinal(Ordinal.count))
+    }
+
+    func target(_ slots: SlotMap) -> RequestTarget { .leader(subscription.shard) }
+    mutating func fields(_ coder: inout some FieldCoder) throws(WireError) { try subscription.fields(&coder) }
+}

@@ -1,0 +1,36 @@
+import ClearingModel
+import Client
+import Wire
+
+/// Outcomes that wait to be written.
+package struct OutcomeBatch: Sendable {
+    /// The CSV of each window, in chunks.
+    private(set) var rows: [UInt32: [[UInt8]]] = [:]
+    private(set) var count = 0
+    /// The earliest ledger time.
+    private(set) var oldest: WallTime?
+    /// Where the feed goes on after them.
+    var cursor: FeedCursor
+    /// The feed has reported that outcomes may be missing, at least up to this window.
+    var expiredThrough: UInt32?
+
+    package init(cursor: FeedCursor) { self.cursor = cursor }
+
+    package mutating func append(_ lines: [FeedLine]) {
+        var rest = lines[...]
+        while let first = rest.first?.decision {
+            let run = rest.prefix { $0.decision.window == first.window }
+            rows[first.window.rawValue, default: []].add(OutcomeRows.csv(run))
+            oldest = min(oldest ?? first.ledgerTime, first.ledgerTime)
+            rest.removeFirst(run.count)
+        }
+        count += lines.count
+    }
+}
+
+extension [[UInt8]] {
+    /// Joins small chunks, because each costs a system call.
+    fileprivate mutating func add(_ bytes: [UInt8]) {
+        if last?.count ?? .max < 1 << 16 { self[count - 1] += bytes } else { append(bytes) }
+    }
+}

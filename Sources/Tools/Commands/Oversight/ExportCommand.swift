@@ -1,0 +1,73 @@
+import ArgumentParser
+import ClearingModel
+import CommandSupport
+import LocalCluster
+import Oversight
+import ServiceLifecycle
+import Text
+
+struct ExportCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "export", abstract: "Export all outcomes to Parquet files, until Ctrl-C.",
+        discussion: """
+            It goes on where it has stopped, also after a crash. Queries see a window when it is closed, and its sums \
+            equal the ledger's report. The lag is the time from the oldest outcome of a write until it is on disk.
+
+            Exit codes: 0 done, 1 failed, 4 done, but the archive has gaps.
+
+            Examples:
+              suanpan window cut-off
+              suanpan oversight export --once
+            """)
+    @Flag(help: "End when all outcomes so far are exported.") var once = false
+    @Option(help: "End when this window is exported.") var untilWindow: WindowID?
+    @OptionGroup var options: ArchiveOptions
+    @OptionGroup var output: OutputOptions
+
+    private struct Line: Encodable {
+        let event: String
+        var window: UInt32?
+        var outcomes: Int?
+        var lagSeconds: Double?
+        var gap: Gap?
+    }
+
+    func run() async throws {
+        guard !once || untilWindow == nil else { throw FlagError("give --once or --until-window, not both") }
+        let client = try Access.asRegulator(options.workspace)
+        defer { client.close() }
+        let gaps = try await untilInterrupted {
+            let exporter = try await Exporter(client, folder: options.folder, emit: show)
+            if !once { Terminal.note("exporting to \(options.folder); Ctrl-C ends it") }
+            do {
+                return try await exporter.run(until: once ? .present : untilWindow.map { .window($0) })
+            } catch let error as OversightError {
+                // Ctrl-C also ends DuckDB.
+                if Task.isShuttingDownGracefully { throw CancellationError() }
+                if case .invalid = error { throw error }
+                throw OversightError.invalid(
+                    "\(error)\nremove the cause, and export again: it goes on where it stopped")
+            }
+        }
+        if once { Terminal.note("the archive in \(options.folder) is up to date, but for the open window") }
+        guard !gaps.isEmpty else { return }
+        Terminal.note("the archive has \(gaps.count.counted("gap")): each query names them")
+        throw ExitCode(ExitStatus.degraded)
+    }
+
+    private func show(_ event: Exporter.Event) {
+        switch event {
+        case .written(let outcomes, let lag):
+            let seconds = (lag / .seconds(1)).rounded(places: 1)
+            output.render(
+                Line(event: "written", outcomes: outcomes, lagSeconds: seconds),
+                text: "wrote \(outcomes.counted("outcome")), lag \(seconds) s")
+        case .complete(let window, let outcomes):
+            output.render(
+                Line(event: "complete", window: window, outcomes: outcomes),
+                text: "window \(window) is complete: \(outcomes.counted("outcome"))")
+        case .gap(let gap): output.render(Line(event: "gap", gap: gap), text: "gap in the archive: \(gap)")
+        case .waiting(let problem): Terminal.note("waiting for the cluster: \(problem)")
+        }
+    }
+}

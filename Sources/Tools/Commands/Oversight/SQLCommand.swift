@@ -1,0 +1,49 @@
+import ArgumentParser
+import CommandSupport
+import Glibc
+import LocalCluster
+import Oversight
+
+struct SQLCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "sql", abstract: "Query the archive with SQL, or open DuckDB's shell on it.",
+        discussion: """
+            The views are outcomes, payments, reports, positions, participants and merchants. They show the complete \
+            windows. Amounts are in minor units. SQL reaches no file outside the archive.
+
+            Examples:
+              suanpan oversight export --once
+              suanpan oversight sql 'SELECT outcome, count(*) FROM outcomes GROUP BY ALL'
+              suanpan oversight sql 'DESCRIBE payments'
+            """)
+    @Argument(help: "The query. Without one, the shell opens.") var query: String?
+    @Flag(help: "Print CSV.") var csv = false
+    @Flag(help: "Check the SHA-256 of all files first, and not only of those that were touched.") var verify = false
+    @OptionGroup var options: ArchiveOptions
+    @OptionGroup var output: OutputOptions
+
+    func run() async throws {
+        guard !csv || !output.json else { throw FlagError("give --csv or --json, not both") }
+        let archive = try options.open(hashesAll: verify)
+        if archive.completeWindows.isEmpty {
+            Terminal.note(
+                "no window is complete yet: run 'suanpan window cut-off\(options.workspace.flag)', and export")
+        }
+        let format = csv ? ["-csv", "-nullvalue", ""] : output.json ? ["-json"] : []
+        guard let query else { try openShell(on: archive, format) }
+        try await archive.run(query, arguments: format.isEmpty ? ["-box"] : format) { Terminal.out(lines: $0) }
+    }
+
+    /// DuckDB replaces this process, so that it has the terminal and Ctrl-C for itself.
+    private func openShell(on archive: Archive, _ format: [String]) throws -> Never {
+        guard let script = tmpfile(), fputs(archive.preamble, script) >= 0, fflush(script) == 0 else {
+            throw LaunchError.file(path: "a temporary file", action: "write", code: errno)
+        }
+        var none = sigset_t()
+        pthread_sigmask(SIG_SETMASK, &none, nil)
+        setenv("DUCKDB_AGENT_MODE", "0", 1)
+        let arguments = [archive.duckDB.path, "-init", "/proc/self/fd/\(fileno(script))"] + format
+        execv(archive.duckDB.path, arguments.map { strdup($0) } + [nil])
+        throw LaunchError.file(path: archive.duckDB.path, action: "run", code: errno)
+    }
+}
