@@ -40,7 +40,7 @@ for window in windows:
             sums[row["creditor"], "credits"] += row["amount"]
     # The cluster keeps 128 reports.
     if window > len(windows) - 128:
-        report = ask("window", "positions", str(window))["positions"]
+        report = ask("window", "positions", str(window))
         booked = {(row["participant"], side): row[side] for row in report for side in ("debits", "credits")}
         assert +sums == +collections.Counter(booked), f"window {window} differs from its report"
 

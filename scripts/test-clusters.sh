@@ -5,6 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh ip:iproute2 unshare:util-linux perl:perl curl:curl
 scripts/duckdb.sh
+scripts/python.sh >/dev/null
 unset SUANPAN_MUTATIONS
 say() { printf '\n%(%T)T  %s\n' -1 "$*"; }
 

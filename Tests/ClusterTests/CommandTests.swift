@@ -86,7 +86,7 @@ struct CommandTests {
         ["payment", "17-1-20261123-1"],
         ["participants", "position", "17"], ["payment", "subscribe", "17"], ["payment", "refund", "17-1-20261123-1"],
         ["payment", "resume", "17-1-20261123-1"],
-        ["payment", "statistics"],
+        ["payment", "statistics"], ["oversight", "export"],
         ["window"], ["window", "show", "1"], ["window", "positions", "1"], ["settle"], ["simulate", "central-bank"],
         ["window", "statement", "17", "--window", "1"], ["plan"], ["agreement", "show"],
         ["agreement", "sign", "--debtor", "17", "--instructing", "1"], ["exchange", "list"],

@@ -132,12 +132,16 @@ struct ArchiveTests {
         }
     }
 
-    @Test func oneBatchMayHaveHundredsOfWindows() async throws {
+    @Test func aBatchWithManyPartsIsWrittenInSteps() async throws {
         try await withArchiveFolder { folder in
-            let lines = (1...130).map { FeedLine(Self.payment(UInt64($0)), window: $0) }
-            try await Self.writer(folder, writing: lines, to: 130)
-            let count = try await DuckDB().run("SELECT count(DISTINCT sequence) AS n FROM '\(folder)/payments/*/*'")
-            #expect(String(decoding: count, as: UTF8.self) == "n\n130\n")
+            let next = Array(repeating: "0", count: 100).joined(separator: ".")
+            let cursor = try #require(FeedCursor("\(ClusterID(high: 0, low: 1)):\(next)"))
+            let writer = try await ArchiveWriter(folder: folder, start: cursor, duckDB: DuckDB())
+            var batch = OutcomeBatch(cursor: cursor)
+            batch.append((1...5).map { FeedLine(Self.payment(UInt64($0)), window: $0) })
+            try await writer.write(batch)
+            let sum = try await DuckDB().run("SELECT sum(sequence) AS n FROM '\(folder)/payments/*/*.parquet'")
+            #expect(String(decoding: sum, as: UTF8.self) == "n\n15\n")
         }
     }
 
