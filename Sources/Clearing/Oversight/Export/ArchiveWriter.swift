@@ -14,6 +14,8 @@ package final class ArchiveWriter: Sendable {
     let duckDB: DuckDB
     private let lock: Int32
     private let state: Mutex<(cursor: FeedCursor, checked: UInt32, gaps: [Gap])>
+    /// Orders the writes of `cursor` and `gaps`. Tasks must not wait for a sync, so it is not the lock of `state`.
+    private let storing = Mutex(())
 
     /// All outcomes before it are in parts.
     package var cursor: FeedCursor { state.withLock { $0.cursor } }
@@ -110,20 +112,16 @@ package final class ArchiveWriter: Sendable {
     }
 
     func addGap(_ windows: ClosedRange<UInt32>, _ reason: String) async throws {
-        try await onThread { [self] in
-            try state.withLock { state in
-                for window in windows { state.gaps.add(window, reason) }
-                try folder.store(state.gaps, as: "gaps")
-            }
-        }
+        state.withLock { state in for window in windows { state.gaps.add(window, reason) } }
+        try await onThread { [self] in try storing.withLock { _ in try folder.store(gaps, as: "gaps") } }
     }
 
     func store(cursor: FeedCursor? = nil, checked: UInt32? = nil) async throws {
         try await onThread { [self] in
-            try state.withLock { state in
-                let (cursor, checked) = (cursor ?? state.cursor, checked ?? state.checked)
+            try storing.withLock { _ in
+                let (cursor, checked) = (cursor ?? self.cursor, checked ?? self.checked)
                 try folder.store(ExportProgress(cursor: cursor.description, checked: checked), as: "cursor")
-                (state.cursor, state.checked) = (cursor, checked)
+                state.withLock { ($0.cursor, $0.checked) = (cursor, checked) }
             }
         }
     }

@@ -119,7 +119,7 @@ package final class Exporter: Sendable {
         if case .present = goal { (last, end) = (try await client.windows().open.rawValue - 1, try await logEnds()) }
         // The reports are fetched early, because the cluster may forget them before the feed has caught up.
         var closed: [(reports: [[SettlementRow]?], end: FeedCursor)] = []
-        var problem: String?
+        var (problem, hint) = (String?.none, Optional(ContinuousClock.now + .seconds(10)))
         while writer.checked < last ?? .max || end.map({ !covers(writer.cursor, $0) }) ?? false {
             do {
                 let known = writer.checked + UInt32(closed.reduce(0) { $0 + $1.reports.count })
@@ -134,7 +134,11 @@ package final class Exporter: Sendable {
                     for (window, outcomes) in complete { emit(.complete(window: window, outcomes: outcomes)) }
                 }
                 problem = nil
-            } catch let error as ClientError where goal == nil || end == nil {
+                if let last, known < last, reports.isEmpty, hint.map({ $0 < .now }) == true {
+                    emit(.waiting("window \(known + 1) is not closed: see 'suanpan window'"))
+                    hint = nil
+                }
+            } catch let error as ClientError where end == nil {
                 try Task.checkCancellation()
                 if case .misconfigured = error { throw error }
                 if problem != "\(error)" { emit(.waiting("\(error)")) }
