@@ -1,7 +1,7 @@
 # `make demo` and `make test` are enough by themselves on a fresh machine; `make verify` never writes to the sources.
 .PHONY: demo test test-clusters verify sim sweep soak chaos trials console-test monitoring-test microbench
 .PHONY: spark-test oversight-score
-.PHONY: gateway-test conformance bench docs lint fix build release clean
+.PHONY: gateway-test oversight conformance bench docs lint fix build release clean
 
 # `make demo CONSOLE=1` also shows the cluster in the browser, and keeps it until Ctrl-C.
 demo: build
@@ -48,6 +48,10 @@ monitoring-test:
 # Lets schemathesis, Python, Chromium and a real PostgreSQL judge the gateway.
 gateway-test:
 	@scripts/gateway-test.sh
+
+# The regulator's story on a cluster of its own: load, export, and a mule ring that is found, traced and blocked.
+oversight:
+	@scripts/oversight.sh
 
 # Sends other people's ISO 20022 messages to a real cluster; xmllint judges what it writes. Needs SUANPAN_TEST_DATA.
 conformance:

@@ -63,6 +63,7 @@ struct ReportTests {
         let report = try await withArchive(transfers.lines, state: state) {
             try await Report(of: $0, day: Transfers.day)
         }
+        #expect(report["large-values"]["payeeToken"] == ["0xfffffffffffffffe"])
         #expect(report["large-values"]["payment"] == ["101-101-20261123-1"])
         #expect(report.lines("success") == ["101,=<b>, Ltd,3,2,1,66.67", "102,,3,2,1,66.67"])
         #expect(

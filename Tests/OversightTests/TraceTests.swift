@@ -2,6 +2,7 @@ import ClearingModel
 import Foundation
 import Oversight
 import Testing
+import Text
 import Wire
 
 /// Payments between accounts, one a second. Account `n` has the token `-n`, and belongs to bank `100 + n`.
@@ -47,10 +48,15 @@ extension Archive {
 extension Trace {
     /// What may be left, by the number of the account.
     fileprivate var left: [Int64: Int64] {
-        Dictionary(uniqueKeysWithValues: accounts.filter { $0.mayBeLeft != 0 }.map { (-$0.account, $0.mayBeLeft) })
+        Dictionary(
+            uniqueKeysWithValues: accounts.filter { $0.mayBeLeft != 0 }.map {
+                (-Int64($0.account.rawValue)!, $0.mayBeLeft)
+            })
     }
 
-    fileprivate var unfollowed: Set<Int64> { Set(accounts.filter { !$0.isFollowed }.map { -$0.account }) }
+    fileprivate var unfollowed: Set<Int64> {
+        Set(accounts.filter { !$0.isFollowed }.map { -Int64($0.account.rawValue)! })
+    }
 }
 
 struct TraceTests {
@@ -115,7 +121,8 @@ struct TraceTests {
         transfers.add(leg)
         let trace = try await withArchive(transfers.lines) { try await $0.trace(theft) }
         #expect(trace.refunded == 300 && trace.left == [2: 300, 0: 400] && trace.unfollowed == [0])
-        #expect(trace.holdersCSV == "participant,account,currency,mayBeLeftMinorUnits,gaps\n102,-2,CNY,300,\n")
+        #expect(trace.holdersCSV.split(separator: "\n").dropFirst() == ["102,0xfffffffffffffffe,CNY,300,"])
+        #expect(JSON.text(trace).contains(#""account":"-2""#))
     }
 
     @Test func aNoticeHasOnlyTheBanksOwnPart() async throws {
@@ -127,8 +134,8 @@ struct TraceTests {
         #expect(notices.keys.map(\.rawValue).sorted() == [102, 103, 104])
         #expect(
             notices[ParticipantID(103)]?.split(separator: "\n").dropFirst() == [
-                "-3,0,102-102-20261123-2,2026-11-23T00:00:01.000Z,credit,102,CNY,800,800,",
-                "-3,0,103-103-20261123-3,2026-11-23T00:00:02.000Z,debit,104,CNY,900,800,",
+                "0xfffffffffffffffd,0,102-102-20261123-2,2026-11-23T00:00:01.000Z,credit,102,CNY,800,800,",
+                "0xfffffffffffffffd,0,103-103-20261123-3,2026-11-23T00:00:02.000Z,debit,104,CNY,900,800,",
             ])
     }
 }

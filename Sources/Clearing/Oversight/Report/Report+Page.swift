@@ -77,7 +77,7 @@ extension Report {
 
     /// Ids and tokens consist of digits too.
     private static func isNumber(_ column: String, in section: Section) -> Bool {
-        if ["participant", "name", "debtor", "creditor"].contains(column) || column.hasSuffix("Account") {
+        if ["participant", "name", "debtor", "creditor"].contains(column) || column.hasSuffix("Token") {
             return false
         }
         return section.rows.prefix(shownRows).allSatisfy { row in
@@ -116,9 +116,7 @@ extension Trace {
     /// The stolen payments' accounts stand in the first column, and each hop has one more.
     fileprivate var markup: Markup {
         var flows = Flows { "\($0.counted("more account"))" }
-        func name(_ place: Place) -> String {
-            "\(place.participant) · \(place.account == 0 ? "no account" : "\(place.account)")"
-        }
+        func name(_ place: Place) -> String { "\(place.participant) · \(place.account)" }
         for step in stolen {
             flows.add(.init(id: "payer \(name(step.payer))", column: 0, title: name(step.payer), text: "payer"))
         }

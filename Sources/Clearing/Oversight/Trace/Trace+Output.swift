@@ -16,9 +16,10 @@ extension Trace {
 
     /// The accounts that may have something left, the most first, as CSV for `suanpan oversight block`.
     package var holdersCSV: String {
-        var csv = CSVWriter(["participant", "account", "currency", "mayBeLeftMinorUnits", "gaps"])
-        for one in accounts.sorted(by: { $0.mayBeLeft > $1.mayBeLeft }) where one.mayBeLeft > 0 && one.account != 0 {
-            csv.append(["\(one.participant)", "\(one.account)", currency, "\(one.mayBeLeft)", gaps.field])
+        var csv = CSVWriter(["participant", "accountToken", "currency", "mayBeLeftMinorUnits", "gaps"])
+        for one in accounts.sorted(by: { $0.mayBeLeft > $1.mayBeLeft }) where one.mayBeLeft > 0 && one.account != .none
+        {
+            csv.append(["\(one.participant)", one.account.hexadecimal, currency, "\(one.mayBeLeft)", gaps.field])
         }
         return csv.text
     }
@@ -27,7 +28,7 @@ extension Trace {
     /// of anybody else, and no payment to which the participant is not a party.
     package var notices: [ParticipantID: String] {
         let header = [
-            "account", "mayBeLeftMinorUnits", "payment", "time", "direction", "counterparty", "currency",
+            "accountToken", "mayBeLeftMinorUnits", "payment", "time", "direction", "counterparty", "currency",
             "amountMinorUnits", "tracedMinorUnits", "gaps",
         ]
         let credits = Dictionary(grouping: payments.filter { !$0.isReturn }, by: \.payee)
@@ -38,7 +39,8 @@ extension Trace {
             for step in steps.sorted(by: { $0.time < $1.time }) {
                 let isCredit = step.payee == holder.place
                 files[holder.participant, default: CSVWriter(header)].append([
-                    "\(holder.account)", "\(holder.mayBeLeft)", step.id, "\(step.time.date)T\(step.time.timeOfDay)Z",
+                    holder.account.hexadecimal, "\(holder.mayBeLeft)", step.id,
+                    "\(step.time.date)T\(step.time.timeOfDay)Z",
                     isCredit ? "credit" : "debit", "\(isCredit ? step.debtor : step.creditor)", currency,
                     "\(step.amount)", "\(step.traced)", gaps.field,
                 ])

@@ -22,12 +22,27 @@ package struct Trace: Encodable, Sendable {
         }
     }
 
+    /// An account's token, signed as in SQL. JSON has it as a string, because many readers round 64 bits.
+    package struct Token: RawRepresentable, Hashable, Codable, Sendable, CustomStringConvertible {
+        package let rawValue: String
+
+        package init(rawValue: String) { self.rawValue = rawValue }
+
+        /// The participant itself has the money.
+        package static let none = Token(rawValue: "0")
+
+        package var description: String { self == .none ? "no account" : rawValue }
+        /// For CSV files. A spreadsheet would round a token that looks like a number.
+        var hexadecimal: String { "0x" + UInt64(bitPattern: Int64(rawValue) ?? 0).zeroPadded(16, radix: 16) }
+    }
+
     /// A payment with stolen money in it.
     package struct Step: Codable, Sendable {
         package let id, kind, currency: String
         package let time: WallTime
         package let debtor, creditor: ParticipantID
-        package let debtorAccount, creditorAccount, amount: Int64
+        package let debtorAccount, creditorAccount: Token
+        package let amount: Int64
         /// The first hop that reaches it. A stolen payment has 0.
         package let hop: Int
         /// The stolen part of `amount`.
@@ -42,13 +57,13 @@ package struct Trace: Encodable, Sendable {
 
     struct Place: Hashable {
         let participant: ParticipantID
-        let account: Int64
+        let account: Token
     }
 
-    /// An account that the money has reached. Account 0 is the participant itself.
+    /// An account that the money has reached.
     package struct Holder: Encodable, Sendable {
         package let participant: ParticipantID
-        package let account: Int64
+        package let account: Token
         package let hop: Int
         package var received: Int64 = 0
         package var passedOn: Int64 = 0
@@ -103,7 +118,7 @@ package struct Trace: Encodable, Sendable {
         while !newest.isEmpty {
             var arrived: [String: Int64] = [:]
             for step in newest where !step.isReturn {
-                if hop < bounds.hops, step.traced >= bounds.minimum, step.creditorAccount != 0, !isCutShort {
+                if hop < bounds.hops, step.traced >= bounds.minimum, step.creditorAccount != .none, !isCutShort {
                     arrived[step.id] = step.traced
                 } else {
                     unfollowed.insert(step.payee)
@@ -156,7 +171,7 @@ package struct Trace: Encodable, Sendable {
     private func tables(_ arrived: [String: Int64], deadline: UInt64) -> String {
         let rows = payments.map {
             "(\(DuckDB.literal($0.id)), make_timestamp(\($0.time)::BIGINT), \($0.shard), \($0.logIndex), \($0.slot), "
-                + "\($0.creditor), \($0.creditorAccount), \($0.traced), \(arrived[$0.id] ?? 0))"
+                + "\($0.creditor), \($0.creditorAccount.rawValue), \($0.traced), \(arrived[$0.id] ?? 0))"
         }
         return """
             CREATE TABLE limits AS SELECT make_timestamp(\(deadline)::BIGINT) AS deadline;
@@ -171,8 +186,8 @@ package struct Trace: Encodable, Sendable {
     /// the payee's account.
     private static func select(from source: String, hop: Int, stolen: [String]) -> String {
         """
-        SELECT id, kind, currency, epoch_us(time) AS time, debtor, creditor, debtor_account AS debtorAccount,
-            if(order_provider IS NULL, creditor_account, 0) AS creditorAccount, amount, \(hop) AS hop,
+        SELECT id, kind, currency, epoch_us(time) AS time, debtor, creditor, debtor_account::VARCHAR AS debtorAccount,
+            if(order_provider IS NULL, creditor_account, 0)::VARCHAR AS creditorAccount, amount, \(hop) AS hop,
             part::BIGINT AS traced, shard, log_index AS logIndex, slot,
             kind = 'refund' AND related_id IN [\(stolen.map(DuckDB.literal).joined(separator: ", "))] AS isReturn
         FROM (\(source)) ORDER BY time, shard, log_index, slot

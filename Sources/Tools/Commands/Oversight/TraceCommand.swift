@@ -51,7 +51,7 @@ struct OversightTrace: AsyncParsableCommand {
         let shown = trace.accounts.prefix(Self.shown)
         let rows = shown.map {
             [
-                "\($0.hop)", "\($0.participant)", $0.account == 0 ? "none" : "\($0.account)",
+                "\($0.hop)", "\($0.participant)", "\($0.account)",
                 trace.money($0.received).number, trace.money($0.mayBeLeft).number, $0.isFollowed ? "" : "*",
             ]
         }
