@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the commands of docs/small-bank.md as they are printed, and the Python examples.
+# Runs the commands of docs/small-bank.md and docs/concepts/abroad.md as they are printed, and the Python examples.
 # Usage: scripts/with-gateway.sh scripts/gateway-examples.sh
 set -euo pipefail
 root=$(realpath "$(dirname "$0")/..")
@@ -12,6 +12,10 @@ fail() { echo "gateway-examples: $*" >&2; exit 1; }
 expect() { [ "$2" = "$3" ] || fail "$1: expected '$2', but got '$3'"; }
 sql() { "$python" -c 'import sqlite3, sys
 with sqlite3.connect(sys.argv[1]) as file: print(*(row[0] for row in file.execute(sys.argv[2])))' "$@"; }
+run_page() {
+    sed -n '/^```sh$/,/^```$/{/^```/!p}' "$root/$1" >page.sh
+    bash -euo pipefail page.sh >page.out || fail "a command of $1 has failed; see $PWD/page.out"
+}
 await() {
     local end=$((SECONDS + 30))
     until [ "$(sql bank.sqlite "$2" 2>/dev/null)" = "$1" ]; do
@@ -21,8 +25,7 @@ await() {
 }
 
 # The last command of the page prints the reconciliation.
-sed -n '/^```sh$/,/^```$/{/^```/!p}' "$root/docs/small-bank.md" >page.sh
-bash -euo pipefail page.sh >page.out || fail "a command of docs/small-bank.md has failed; see $PWD/page.out"
+run_page docs/small-bank.md
 expect "the reconciliation" "2 0" "$(tail -n 1 page.out | jq -r '"\(.payments) \(.differences)"')"
 expect "the lines of the statement" 3 "$(wc -l <statement.csv)"
 
@@ -58,4 +61,8 @@ await "suspense 6222 0212 3456 7890" "SELECT account FROM entries WHERE amount =
 # The payer keeps the id that it has stored, even if the day is another one by now.
 sql payer.sqlite "INSERT INTO orders VALUES ('order/3', '3001-3001-20200101-order/3')" >/dev/null
 if pay order/3 2>/dev/null; then fail "the payer has taken a new id for an old order"; fi
-echo "The walk-through and the Python examples work."
+
+run_page docs/concepts/abroad.md
+expect "the exchange" "accepted 3323" "$(jq -r '"\(.status) \(.sourceLeg.amount)"' exchange.json)"
+expect "the refund" accepted "$(grep '"kind":"refund"' page.out | jq -r .status)"
+echo "The walk-throughs and the Python examples work."

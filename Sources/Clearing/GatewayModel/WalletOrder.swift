@@ -77,7 +77,8 @@ package struct ExchangeView: Sendable, Encodable {
         reason =
             switch source.outcome {
             case .accepted where destination == .rejected: "the payee cannot be paid: the provider refunds the price"
-            case .agreementMissing: "the price is no valid quote: request a new one"
+            case .agreementMissing: "the price is no quote: request one"
+            case .agreementExpired: "the quote has expired: request a new one"
             case .accountLimitExceeded: "the amount is above the provider's limit"
             case .debitDeclined: "the payee cannot be paid"
             default: nil
