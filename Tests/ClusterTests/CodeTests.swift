@@ -20,7 +20,7 @@ extension RealProcesses {
         let listed = try cluster.mustRun(["participants", "list", "--merchants", "--csv"]).out
         #expect(listed.contains(#",5462,"Li ""Nan"", Tea","#) && !listed.contains("12345678"), "\(listed)")
         let back = try cluster.mustRun(["participants", "import", cluster.file("listed.csv", listed)])
-        #expect(back.out.contains("0 new, 0 changed, 4 unchanged"), "\(back)")
+        #expect(back.out.contains("0 new, 0 changed, 5 unchanged"), "\(back)")
 
         // A payer scans the code of a merchant.
         let drawing = "\(cluster.root)/code.svg"

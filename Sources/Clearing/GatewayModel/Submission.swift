@@ -41,8 +41,8 @@ package struct Submission: Sendable {
 
     /// Whether an earlier try of the same request has made this record.
     ///
-    /// The two may differ in what the request does not say: a merchant may have changed its account or acquirer since, and one
-    /// gateway may know the original of a refund that another has forgotten.
+    /// The two may differ in what the request does not say: a merchant may have changed its account or acquirer since,
+    /// and one gateway may know the original of a refund that another has forgotten.
     package func isRetry(of earlier: Instruction) -> Bool {
         earlier.messageDigest == digest && earlier.kind == record.kind && earlier.amount == record.amount
             && earlier.currency == record.currency && earlier.authorisedBy == record.authorisedBy

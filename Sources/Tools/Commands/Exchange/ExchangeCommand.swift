@@ -10,17 +10,6 @@ struct ExchangeCommand: ParsableCommand {
               suanpan exchange list
             """,
         subcommands: [ExchangePay.self, ExchangeList.self, ExchangeResolve.self])
-
-    /// A generated cluster has one currency, so every example begins by adding another one.
-    static func examples(_ commands: String...) -> String {
-        """
-        Examples:
-          printf '%s\\n' id,kind,currency,netDebitCapDecimal 5003,bank,EUR,0.00 \\
-            5001,fxProvider,CNY,0.00 5002,fxProvider,EUR,1000.00 > fx.csv
-          suanpan participants import fx.csv
-          \(commands.joined(separator: "\n  "))
-        """
-    }
 }
 
 extension LaunchError {
