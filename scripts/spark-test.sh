@@ -11,6 +11,9 @@ if ! cmp -s scripts/spark-requirements.txt "$environment/requirements.txt"; then
     "$environment/bin/pip" install --quiet --disable-pip-version-check -r scripts/spark-requirements.txt
     cp scripts/spark-requirements.txt "$environment/requirements.txt"
 fi
+# The test's archive is tiny.
+echo 'spark.sql.shuffle.partitions 2' >"$environment/spark-defaults.conf"
+export SPARK_CONF_DIR=$environment
 unset SUANPAN_MUTATIONS
 PATH=$environment/bin:$PATH SUANPAN_TEST_SPARK=1 exec swift test --configuration release --disable-testable-imports \
     --disable-xctest --filter 'RuleTests/sparkFindsTheSameAlerts'
