@@ -20,8 +20,7 @@ extension Archive {
         for rule in rules {
             do {
                 try await validate(rule)
-                let query = rule.alertQuery(list: "min(payment::VARCHAR, \(Alert.mostPayments))")
-                let sql = (replayed ? Self.replayedPayments : "") + Self.findings(of: rule) + query + ";\n"
+                let sql = (replayed ? Self.replayedPayments : "") + Self.findings(of: rule) + rule.alertQuery + ";\n"
                 results.append(.success(try [Alert](json: try await output(of: sql, rule: rule))))
             } catch let error as RuleError {
                 results.append(.failure(error))

@@ -17,18 +17,20 @@ package struct Rule: Sendable {
     static let columns = ["day", "participant", "account", "currency", "figure", "payment"]
 
     /// Makes alerts of the rows in the view `findings`. Both engines accept it.
-    ///
-    /// - Parameter list: the engine's aggregate for the first `Alert.mostPayments` values of `payment`, sorted.
-    func alertQuery(list: String) -> String {
+    var alertQuery: String {
         """
+        WITH typed AS (
+            SELECT CAST(CAST(day AS DATE) AS STRING) AS day, CAST(participant AS BIGINT) AS participant,
+                CAST(account AS BIGINT) AS account, CAST(payment AS STRING) AS payment, min(currency) AS currency,
+                CAST(max(figure) AS BIGINT) AS figure
+            FROM findings GROUP BY 1, 2, 3, 4),
+        numbered AS (
+            SELECT *, row_number() OVER (PARTITION BY day, participant, account ORDER BY payment) AS n FROM typed)
         SELECT substr(md5(concat_ws(' ', '\(name)', participant, account, day)), 1, 16) AS id, '\(name)' AS rule, day,
-            participant, account, min(currency) AS currency, CAST(max(figure) AS BIGINT) AS figure,
-            count(*) AS paymentCount, \(list) AS payments
-        FROM (SELECT CAST(CAST(day AS DATE) AS STRING) AS day, CAST(participant AS BIGINT) AS participant,
-                CAST(CAST(account AS BIGINT) AS STRING) AS account, payment, min(currency) AS currency,
-                max(figure) AS figure
-            FROM findings GROUP BY 1, 2, 3, 4)
-        GROUP BY day, participant, account
+            participant, CAST(account AS STRING) AS account, min(currency) AS currency, max(figure) AS figure,
+            count(*) AS paymentCount,
+            array_sort(array_agg(payment) FILTER (WHERE n <= \(Alert.mostPayments))) AS payments
+        FROM numbered GROUP BY day, participant, numbered.account
         """
     }
 }

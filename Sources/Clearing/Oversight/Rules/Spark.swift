@@ -54,13 +54,11 @@ package struct Spark: Sendable {
 
     /// They print one line. As a literal, the rule cannot be more than one statement.
     private static func statements(of rule: Rule) -> String {
-        let query = rule.alertQuery(
-            list: "slice(sort_array(collect_list(CAST(payment AS STRING))), 1, \(Alert.mostPayments))")
-        return """
-            EXECUTE IMMEDIATE \(literal("CREATE OR REPLACE TEMP VIEW findings AS " + rule.sql));
-            SELECT 'alerts ' || to_json(collect_list(struct(*))) FROM (\(query));
+        """
+        EXECUTE IMMEDIATE \(literal("CREATE OR REPLACE TEMP VIEW findings AS " + rule.sql));
+        SELECT 'alerts ' || to_json(collect_list(struct(*))) FROM (\(rule.alertQuery));
 
-            """
+        """
     }
 
     private static func literal(_ text: String) -> String {
