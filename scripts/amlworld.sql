@@ -1,5 +1,5 @@
 -- Makes a file for `suanpan oversight replay` from IBM's AMLworld, and spreads an honest load over the same days.
--- Variables: `data` (AMLworld's folder), `honest` (the load's archive), `part` (1 = the odd attempts, 0 = the even).
+-- Variables: `data` (AMLworld's folder), `honest` (the load's archive), `part` (odd attempts: 1, even ones: 0).
 WITH rates (payment_currency, per_dollar) AS (
     VALUES ('US Dollar', 1), ('Euro', 0.85), ('Yuan', 6.7), ('Yen', 105), ('Rupee', 73), ('Ruble', 78),
            ('UK Pound', 0.77), ('Canadian Dollar', 1.32), ('Australian Dollar', 1.41), ('Mexican Peso', 21),

@@ -11,6 +11,13 @@ export SUANPAN_DIR=$work/cluster XDG_STATE_HOME=$work/state
 trap '"$suanpan" cluster down >/dev/null || true; rm -rf "$work"' EXIT
 
 "$suanpan" cluster up --nodes 3 --shards 2 --gateways 0 --no-authorisation --detach >/dev/null
+# No payment should be missing because a bank has reached its net debit cap.
+{
+    echo id,kind,currency,netDebitCapMinorUnits
+    "$suanpan" participants list --csv |
+        awk -F, -v OFS=, '$2 == "bank" || $2 == "paymentInstitution" { print $1, $2, "CNY", "100000000000000" }'
+} >"$work/caps.csv"
+"$suanpan" participants import "$work/caps.csv" >/dev/null
 # 3 means that the load generator was the bottleneck, which does not matter here.
 "$suanpan" "$@" || [ $? = 3 ]
 "$suanpan" window cut-off >/dev/null
