@@ -9,6 +9,7 @@ command -v duckdb >/dev/null || scripts/duckdb.sh
 [ -n "${SUANPAN_BINARY:-}" ] || scripts/build.sh
 binary=$(realpath "${SUANPAN_BINARY:-.build/release/suanpan}")
 work=.build/oversight
+# Payments per second. A debug build needs fewer.
 rate=${OVERSIGHT_RATE:-10000}
 export SUANPAN_DIR=$PWD/$work/cluster PATH=$PATH:$PWD/.build/duckdb
 # The cluster does not belong in the list that `suanpan cluster list` shows.
@@ -56,9 +57,9 @@ suanpan cluster up --nodes 3 --shards 2 --detach >>log
 # Institution 1 will declare less than it has deposited, and institution 2 more than it has.
 for id in 1 2; do suanpan participants fund $id 900000000.00 --currency CNY >>log; done
 load 10 key.csv 1
-exported=$(sql 'SELECT count(*) FROM payments')
+exported=$(sql "SELECT count(*) FROM outcomes WHERE outcome = 'accepted' AND kind <> 'deposit'")
 require "the archive has what the load saw accepted" [ "$exported" -ge "$(jq .accepted load-1.json)" ]
-echo "$exported payments are exported to Parquet. Their sums equal the ledger's." | show
+echo "$exported accepted payments are exported to Parquet. Their sums equal the ledger's." | show
 
 step "2. The rules raise alerts. The load's key says how good they are."
 oversight check --json >alerts.json
