@@ -37,7 +37,7 @@ sql() { oversight sql --csv "$1" | tail -n +2; }
 
 # Usage: load SECONDS KEY WINDOW. The same seed gives the same offenders. Exit code 3 is about latency.
 load() {
-    suanpan load --rate "$rate" --duration "$1s" --plant "$2" --json >"load-$3.json" || [ $? -eq 3 ]
+    suanpan load --rate "$rate" --duration "$1s" --plant "$2" --journal "journal-$3" >>log || [ $? -eq 3 ]
     suanpan window cut-off >>log
     oversight export --until-window "$3" >>log
 }
@@ -57,9 +57,10 @@ suanpan cluster up --nodes 3 --shards 2 --detach >>log
 # Institution 1 will declare less than it has deposited, and institution 2 more than it has.
 for id in 1 2; do suanpan participants fund $id 900000000.00 --currency CNY >>log; done
 load 10 key.csv 1
-exported=$(sql "SELECT count(*) FROM outcomes WHERE outcome = 'accepted' AND kind <> 'deposit'")
-require "the archive has what the load saw accepted" [ "$exported" -ge "$(jq .accepted load-1.json)" ]
-echo "$exported accepted payments are exported to Parquet. Their sums equal the ledger's." | show
+sql "SELECT id FROM outcomes WHERE outcome = 'accepted' AND kind <> 'deposit'" | sort >exported
+jq -r 'select(.outcome == "accepted") | .id' journal-1 | sort -u | comm -23 - exported >missing
+require "the archive has every payment that the load saw accepted" [ ! -s missing ]
+echo "$(wc -l <exported) accepted payments are in Parquet files, with the ledger's sums." | show
 
 step "2. The rules raise alerts. The load's key says how good they are."
 oversight check --json >alerts.json
