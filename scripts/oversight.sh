@@ -98,5 +98,5 @@ oversight report "${stolen[@]/#/--trace=}" | grep -v '^written' | show
 require "institution 1 is covered" grep -q "^$day,1,.*,covered," report/reserves.csv
 require "institution 2 has a shortfall" grep -q "^$day,2,.*,shortfall," report/reserves.csv
 require "the report counts the blocked payments" grep -q blockedByAuthority report/rejections.csv
-require "the page draws the trace" grep -qF -e "$bank · $mule" report/report.html
+require "the page draws the trace" grep -qF ">$mule<" report/report.html
 step "Open $work/report/report.html. Each bank's notice is in $work/notices."

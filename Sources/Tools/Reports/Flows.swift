@@ -1,33 +1,41 @@
 /// Boxes in columns, and lines between them that are as wide as what flows along them.
 package struct Flows {
     package struct Box {
-        let id, title, text: String
+        let id: String
         let column: Int
+        /// Up to three. The last one stands out if the box is marked.
+        let lines: [String]
         let isMarked: Bool
 
-        package init(id: String, column: Int, title: String, text: String, isMarked: Bool = false) {
-            (self.id, self.column, self.title, self.text, self.isMarked) = (id, column, title, text, isMarked)
+        package init(id: String, column: Int, lines: [String], isMarked: Bool = false) {
+            (self.id, self.column, self.lines, self.isMarked) = (id, column, lines, isMarked)
         }
     }
 
-    private typealias Link = (from: String, to: String, weight: Double, text: String)
+    /// The upper left one of a box, in pixels.
+    private struct Corner: Hashable {
+        let x, y: Int
+    }
 
     /// In pixels.
-    private static let (width, height, gap, pitch) = (176, 38, 52, 46)
-    private static let mostRows = 10
+    private static let (width, height, gap, pitch) = (172, 52, 44, 60)
+    private static let mostRows = 7
 
     private var boxes: [String: Box] = [:]
-    private var links: [Link] = []
+    private var links: [(from: String, to: String, weight: Double)] = []
     private let rest: (Int) -> String
+    private let text: (Double) -> String
 
-    /// - Parameter rest: names the box that stands for so many small ones of a full column.
-    package init(rest: @escaping (Int) -> String) { self.rest = rest }
+    /// - Parameters:
+    ///   - rest: names the box that stands for so many small ones of a full column.
+    ///   - text: what people read when the mouse rests on a line of this weight.
+    package init(rest: @escaping (Int) -> String, text: @escaping (Double) -> String) {
+        (self.rest, self.text) = (rest, text)
+    }
 
     package mutating func add(_ box: Box) { boxes[box.id] = box }
 
-    package mutating func link(_ from: String, to: String, weight: Double, text: String) {
-        links.append((from, to, weight, text))
-    }
+    package mutating func link(_ from: String, to: String, weight: Double) { links.append((from, to, weight)) }
 
     package var markup: Markup {
         var weights: [String: Double] = [:]
@@ -36,38 +44,51 @@ package struct Flows {
             boxes.sorted { (weights[$1.id] ?? 0, $0.id) < (weights[$0.id] ?? 0, $1.id) }
         }
         let rows = min(columns.map(\.count).max() ?? 0, Self.mostRows)
-        var corners: [String: (x: Int, y: Int)] = [:]
-        var drawn: Markup = ""
+        var corners: [String: Corner] = [:]
+        var drawn: [Markup] = []
         for (index, column) in columns.enumerated() {
-            let (x, count) = (1 + index * (Self.width + Self.gap), min(column.count, rows))
-            for (row, box) in column.enumerated() {
-                let y = 1 + (rows - count) * Self.pitch / 2 + min(row, count - 1) * Self.pitch
-                corners[box.id] = (x, y)
-                guard row < count else { continue }
-                let isRest = row == count - 1 && column.count > count
-                let isMarked = isRest ? column[row...].contains(where: \.isMarked) : box.isMarked
-                drawn += """
-                    <g class='\(isMarked ? "orange" : "quiet")' transform='translate(\(x) \(y))'>\
-                    <rect class='box' width='\(Self.width)' height='\(Self.height)' rx='4'/>\
-                    <text x='8' y='\(isRest ? 23 : 15)'>\(isRest ? rest(column.count - row) : box.title)</text>\
-                    <text class='\(isMarked ? "strong" : "")' x='8' y='30'>\(isRest ? "" : box.text)</text></g>\n
-                    """
+            let count = min(column.count, rows)
+            for row in 0..<count {
+                let corner = Corner(
+                    x: 1 + index * (Self.width + Self.gap), y: 1 + (rows - count + 2 * row) * Self.pitch / 2)
+                let group = row < count - 1 ? [column[row]] : Array(column[row...])
+                for box in group { corners[box.id] = corner }
+                drawn.append(box(for: group, at: corner))
             }
-        }
-        let heaviest = links.map(\.weight).max() ?? 1
-        let lines: [Markup] = links.compactMap { link in
-            guard let from = corners[link.from], let to = corners[link.to] else { return nil }
-            let (x, y, end) = (from.x + Self.width, from.y + Self.height / 2, to.y + Self.height / 2)
-            return """
-                <path class='link \(to.x > from.x ? "blue" : "still")' style='stroke-width: \(1 + 13 * link.weight / heaviest)' \
-                d='M\(x) \(y)C\(x + Self.gap / 2) \(y) \(to.x - Self.gap / 2) \(end) \(to.x) \(end)'>\
-                <title>\(link.text)</title></path>\n
-                """
         }
         let (width, height) = (columns.count * (Self.width + Self.gap) - Self.gap / 2, rows * Self.pitch)
         return """
-            <svg class='chart flows' viewBox='0 0 \(width) \(height)' role='group' aria-label='Flows' \
-            style='max-width: \(width)px; min-width: \(width * 3 / 4)px'>\(lines)\(drawn)</svg>
+            <svg class='chart' viewBox='0 0 \(width) \(height)' role='group' aria-label='Flows' \
+            style='max-width: \(width)px; min-width: \(width * 2 / 3)px'>\(lines(between: corners))\(drawn)</svg>
             """
+    }
+
+    private func box(for group: [Box], at corner: Corner) -> Markup {
+        let (lines, isMarked) = (
+            group.count == 1 ? group[0].lines : ["", rest(group.count)], group.contains { $0.isMarked }
+        )
+        let texts: [Markup] = lines.enumerated().map { row, line in
+            "<text class='\(isMarked && row == lines.count - 1 ? "strong" : "")' x='8' y='\(16 + 14 * row)'>\(line)</text>"
+        }
+        return """
+            <g class='\(isMarked ? "orange" : "quiet")' transform='translate(\(corner.x) \(corner.y))'>\
+            <rect class='box' width='\(Self.width)' height='\(Self.height)' rx='4'/>\(texts)</g>\n
+            """
+    }
+
+    /// One line stands for all links between two boxes. It is dashed unless it leads to the right.
+    private func lines(between corners: [String: Corner]) -> [Markup] {
+        var sums: [[Corner]: Double] = [:]
+        for link in links { sums[[link.from, link.to].compactMap { corners[$0] }, default: 0] += link.weight }
+        let heaviest = sums.values.max() ?? 1
+        let lines: [Markup] = sums.filter { $0.key.count == 2 }.map { ends, weight in
+            let (from, to, bend) = (ends[0], ends[1], Self.gap / 2)
+            let (x, y, end) = (from.x + Self.width, from.y + Self.height / 2, to.y + Self.height / 2)
+            return """
+                <path class='link \(to.x > from.x ? "blue" : "still")' style='stroke-width: \(1 + 15 * weight / heaviest)' \
+                d='M\(x) \(y)C\(x + bend) \(y) \(to.x - bend) \(end) \(to.x) \(end)'><title>\(text(weight))</title></path>\n
+                """
+        }
+        return lines.sorted { $0.html < $1.html }
     }
 }

@@ -45,7 +45,8 @@ extension Page {
         .number:last-child { padding-right: 0 }
         .wide { margin-top: 12px; overflow-x: auto }
         .wide td { white-space: nowrap }
-        .drawn { width: 160px; padding: 5px 0 5px 16px }
+        .drawn { width: 160px; padding: 5px 0 5px 16px; white-space: nowrap }
+        .drawn .key { margin-right: 6px }
 
         .plot { padding-left: 116px }
         .chart { display: block; width: 100%; overflow: visible }

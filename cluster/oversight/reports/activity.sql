@@ -1,5 +1,5 @@
 -- Activity
--- Payments in equal periods of ledger time. The first one begins with the first payment.
+-- Accepted and rejected payments, by ledger time.
 WITH span AS (
     SELECT min(epoch_ms(time)) // 1000 AS first, max(epoch_ms(time)) // 1000 AS last, (last - first) // 200 + 1 AS step
     FROM attempts

@@ -7,7 +7,7 @@ extension Report {
     private static let shownRows = 10
     /// The columns that a section draws as bars beside its rows.
     private static let bars = [
-        "reserves": ["owedMinorUnits", "heldMinorUnits"], "success": ["accepted", "rejected"],
+        "success": ["accepted", "rejected"],
         "rejections": ["rejected"], "recoveries": ["recovered", "failed"], "agreements": ["signed"],
     ]
 
@@ -18,7 +18,7 @@ extension Report {
             <h1>Oversight report</h1>
             <p class='soft'>\(coverage). Times are in UTC.</p>
             \(notes)<div class='figures'>\(numbers)</div>
-            \(trace?.markup ?? "")\(sections.map { $0.name == "activity" ? Self.charts($0) : Self.table($0) })
+            \(trace?.markup ?? "")\(sections.map { $0.name == "activity" ? Self.charts($0) : Self.table($0.withoutTokens) })
             """
         return Page(title: "Oversight report", body: body).html
     }
@@ -49,7 +49,7 @@ extension Report {
         guard !section.rows.isEmpty else { return "\(head)<p>None.</p>\n" }
         // Every institution that is not covered needs attention.
         let urgent = section.name == "reserves" ? section["finding"].count { $0 != "covered" } : 0
-        let shown = section.rows.prefix(max(shownRows, urgent))
+        let shown = section.rows.prefix(shownRows + urgent)
         var header = section.columns.map { Markup.cell("th", heading(of: $0), isNumber: isNumber($0, in: section)) }
         var rows = shown.map { cells($0, of: section) }
         if let drawn = bars[section.name] {
@@ -75,11 +75,9 @@ extension Report {
         column.replacing("MinorUnits", with: "").map { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.joined()
     }
 
-    /// Ids and tokens consist of digits too.
+    /// Ids consist of digits too.
     private static func isNumber(_ column: String, in section: Section) -> Bool {
-        if ["participant", "name", "debtor", "creditor"].contains(column) || column.hasSuffix("Token") {
-            return false
-        }
+        if ["participant", "name", "debtor", "creditor"].contains(column) { return false }
         return section.rows.prefix(shownRows).allSatisfy { row in
             zip(section.columns, row).allSatisfy { $0 != column || $1.isEmpty || Double($1) != nil }
         }
@@ -100,6 +98,14 @@ extension Report {
     }
 }
 
+extension Report.Section {
+    /// They make a table too wide.
+    fileprivate var withoutTokens: Self {
+        func kept(_ row: [String]) -> [String] { zip(columns, row).filter { !$0.0.hasSuffix("Token") }.map(\.1) }
+        return Self(name: name, title: title, note: note, columns: kept(columns), rows: rows.map(kept))
+    }
+}
+
 extension Markup {
     fileprivate static func cell(_ tag: String, _ text: String, isNumber: Bool) -> Markup {
         "<\(tag) class='\(isNumber ? "number" : "")'>\(text)</\(tag)>"
@@ -115,30 +121,26 @@ extension Markup {
 extension Trace {
     /// The stolen payments' accounts stand in the first column, and each hop has one more.
     fileprivate var markup: Markup {
-        var flows = Flows { "\($0.counted("more account"))" }
-        func name(_ place: Place) -> String { "\(place.participant) · \(place.account)" }
-        for step in stolen {
-            flows.add(.init(id: "payer \(name(step.payer))", column: 0, title: name(step.payer), text: "payer"))
+        var flows = Flows(rest: { $0.counted("more account") }, text: { "\(money(Int64($0)))" })
+        func lines(_ place: Place) -> [String] { ["participant \(place.participant)", "\(place.account)"] }
+        for (place, steps) in Dictionary(grouping: stolen, by: \.payer) {
+            let paid = "paid \(money(steps.reduce(0) { $0 + $1.amount }).number)"
+            flows.add(.init(id: "payer \(place)", column: 0, lines: lines(place) + [paid]))
         }
         for one in accounts {
             let left = "\(money(one.mayBeLeft).number) \(one.isFollowed ? "may be left" : "not followed")"
-            let text = one.mayBeLeft > 0 ? left : "all passed on"
-            flows.add(
-                .init(
-                    id: name(one.place), column: one.hop + 1, title: name(one.place), text: text,
-                    isMarked: one.mayBeLeft > 0))
+            let text = lines(one.place) + [one.mayBeLeft > 0 ? left : "all passed on"]
+            flows.add(.init(id: "\(one.place)", column: one.hop + 1, lines: text, isMarked: one.mayBeLeft > 0))
         }
         for step in payments {
-            flows.link(
-                (step.hop == 0 ? "payer " : "") + name(step.payer),
-                to: (step.isReturn ? "payer " : "") + name(step.payee),
-                weight: Double(step.traced), text: "\(step.id): \(money(step.traced))")
+            let from = step.hop == 0 ? "payer \(step.payer)" : "\(step.payer)"
+            flows.link(from, to: step.isReturn ? "payer \(step.payee)" : "\(step.payee)", weight: Double(step.traced))
         }
         return """
             <h2>Trace</h2>
             <p class='lead'>\(summary).</p>
             \(Page.paragraphs(warnings.map { "Incomplete: \($0)" }, look: "bad"))\
-            <p class='soft'>A box is a participant and an account's token. Money flows from left to right, and back \
+            <p class='soft'>A box is an account, with its token. Money flows from left to right, and back \
             along dashed lines. The width of a line shows the amount.</p>
             <div class='wide'>\(flows.markup)</div>
 
