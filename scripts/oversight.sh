@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tells the regulator's story on a cluster of its own: a mule ring is found among honest payments, traced and blocked.
 # It fails if a step does not show what it claims. The cluster is removed at the end, also after Ctrl-C. The archive,
-# the notices and the report stay in .build/oversight. With SUANPAN_BINARY, the script uses that program and builds none.
+# the notices and the report stay in .build/oversight. With SUANPAN_BINARY, it uses that program and builds none.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh jq:jq

@@ -68,7 +68,8 @@ package struct Flows {
             group.count == 1 ? group[0].lines : ["", rest(group.count)], group.contains { $0.isMarked }
         )
         let texts: [Markup] = lines.enumerated().map { row, line in
-            "<text class='\(isMarked && row == lines.count - 1 ? "strong" : "")' x='8' y='\(16 + 14 * row)'>\(line)</text>"
+            let look = isMarked && row == lines.count - 1 ? "strong" : ""
+            return "<text class='\(look)' x='8' y='\(16 + 14 * row)'>\(line)</text>"
         }
         return """
             <g class='\(isMarked ? "orange" : "quiet")' transform='translate(\(corner.x) \(corner.y))'>\
@@ -84,9 +85,11 @@ package struct Flows {
         let lines: [Markup] = sums.filter { $0.key.count == 2 }.map { ends, weight in
             let (from, to, bend) = (ends[0], ends[1], Self.gap / 2)
             let (x, y, end) = (from.x + Self.width, from.y + Self.height / 2, to.y + Self.height / 2)
+            let (look, width) = (to.x > from.x ? "blue" : "still", 1 + 15 * weight / heaviest)
             return """
-                <path class='link \(to.x > from.x ? "blue" : "still")' style='stroke-width: \(1 + 15 * weight / heaviest)' \
-                d='M\(x) \(y)C\(x + bend) \(y) \(to.x - bend) \(end) \(to.x) \(end)'><title>\(text(weight))</title></path>\n
+                <path class='link \(look)' style='stroke-width: \(width)' \
+                d='M\(x) \(y)C\(x + bend) \(y) \(to.x - bend) \(end) \(to.x) \(end)'>\
+                <title>\(text(weight))</title></path>\n
                 """
         }
         return lines.sorted { $0.html < $1.html }

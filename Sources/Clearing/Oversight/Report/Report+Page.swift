@@ -14,11 +14,12 @@ extension Report {
     package func html(trace: Trace?) -> String {
         let numbers: [Markup] = figures.map { "<div><b>\($0.value)</b><span class='soft'>\($0.name)</span></div>" }
         let notes = Page.paragraphs(warnings.map { "Incomplete: \($0)" }, look: "lead bad")
+        let parts = sections.map { $0.name == "activity" ? Self.charts($0) : Self.table($0.withoutTokens) }
         let body: Markup = """
             <h1>Oversight report</h1>
             <p class='soft'>\(coverage). Times are in UTC.</p>
             \(notes)<div class='figures'>\(numbers)</div>
-            \(trace?.markup ?? "")\(sections.map { $0.name == "activity" ? Self.charts($0) : Self.table($0.withoutTokens) })
+            \(trace?.markup ?? "")\(parts)
             """
         return Page(title: "Oversight report", body: body).html
     }
