@@ -31,7 +31,7 @@ package enum LoadAuthorisations: String, Codable, Sendable, CaseIterable {
 /// Draws random payments, in constant time and without allocation. As in reality, a few participants make most of them.
 ///
 /// Agreement debits and gateway payments go from a bank to the institution that sends them. QR payments go from a bank
-/// to any institution. Payouts and refunds go from the sending institution to a bank. `Accounts` says whose money it is.
+/// to any institution. Payouts and refunds go from the sending institution to a bank. `Accounts` has the accounts.
 package struct PaymentGenerator {
     package enum Step {
         case payment(identity: Int)

@@ -132,6 +132,7 @@ struct LoadCommand: AsyncParsableCommand {
         load.window = inFlight
         load.warmUpSeconds = warmUp?.seconds ?? 0
         load.journalPath = journal
+        if load.mix == .clearing { try location.workspace.addVisitors(to: &load) }
         return load
     }
 

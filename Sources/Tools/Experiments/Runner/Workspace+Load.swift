@@ -1,5 +1,6 @@
 import Audit
 import ClearingModel
+import FX
 import LocalCluster
 import SuanpanClient
 import Workload
@@ -33,6 +34,25 @@ extension Workspace {
         let running = try supervision()?.children.filter(\.isRunning) ?? []
         configuration.processes = running.filter { $0.node != nil || $0.name.hasPrefix("bank") }.map(\.pid)
         return configuration
+    }
+
+    /// Lets visitors pay, as far as the FX provider and the card link run. Experiments do without them, because their
+    /// verdicts and figures are about the nodes.
+    package func addVisitors(to load: inout LoadConfiguration) throws {
+        guard let foreign = try state().foreign else { return }
+        let running = try supervision()?.children.filter(\.isRunning) ?? []
+        if running.contains(where: { $0.name == "card-link" }) { load.abroad.cardNetwork = foreign.cardNetwork }
+        // The wallet's certificate would add to the connections that were asked for.
+        guard load.connections == nil, running.contains(where: { $0.child.gateway != nil }) else { return }
+        load.identities += Access.identities([foreign.wallet], self)
+        let (rates, currency) = (RateFile(path: ratesFile), ForeignParticipants.currency)
+        load.abroad.wallet = LoadAbroad.Wallet(
+            foreign.wallet, currency: currency, receiver: foreign.foreignProvider, provider: foreign.domesticProvider
+        ) { amount in
+            let now = Clocks.wall()
+            return try? rates.table(at: now).quote(amount: amount, from: currency, to: Population.currency, at: now)
+                .price
+        }
     }
 
     /// The participants in the directory. All banks send equally many payments, and so do all institutions with a
