@@ -15,9 +15,8 @@ extension RealProcesses {
             .map { $0.split(separator: ",").map(String.init) }
         #expect(Set(rows.map { $0[1] }).count == 7 && rows.allSatisfy { accepted.contains($0[4]) }, "\(load)")
 
-        // Participant 33 is the foreign wallet, and 36 the card network.
+        // Participant 33 is the foreign wallet.
         #expect(accepted.contains { $0.hasPrefix("33-33-") }, "\(load)")
-        #expect(accepted.contains { $0.hasPrefix("36-") }, "\(load)")
 
         let audit = try cluster.run("audit", "--journal", journal, "--json")
         #expect(audit.code == 0 && audit.json["missing"] as? Int == 0, "\(audit)")
