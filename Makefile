@@ -1,6 +1,6 @@
 # `make demo` and `make test` are enough by themselves on a fresh machine; `make verify` never writes to the sources.
 .PHONY: demo test test-clusters verify sim sweep soak chaos trials console-test monitoring-test microbench
-.PHONY: spark-test oversight-score
+.PHONY: spark-test oversight-score card-test
 .PHONY: gateway-test oversight conformance bench docs lint fix build release clean
 
 # `make demo CONSOLE=1` also shows the cluster in the browser, and keeps it until Ctrl-C.
@@ -52,6 +52,10 @@ gateway-test:
 # The regulator's story on a cluster of its own: load, export, and a mule ring that is found, traced and blocked.
 oversight:
 	@scripts/oversight.sh
+
+# An issuer written with pyiso8583 judges the card link, while the link and leaders are killed. PAYMENTS=10000 for more.
+card-test:
+	@scripts/card-test.sh
 
 # Sends other people's ISO 20022 messages to a real cluster; xmllint judges what it writes. Needs SUANPAN_TEST_DATA.
 conformance:

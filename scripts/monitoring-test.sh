@@ -103,7 +103,7 @@ await_alerts() {
 
 begin --topology cluster/local-6.yaml
 promtool test rules scripts/monitoring-test.yml
-await "six nodes and a gateway" finds "count(up == 1) == 7"
+await "six nodes, a gateway and a card link" finds "count(up == 1) == 8"
 await "a leader of every shard" finds "sum(suanpan_shard_leader) == 13"
 grep -o '"expr": "[^"]*"' "$files/grafana.json" | cut -d '"' -f 4 | while read -r expression; do
     query "${expression//\$__rate_interval/1m}" >/dev/null || fail "Prometheus refuses a query of the dashboard"
@@ -116,6 +116,11 @@ fired=$(query "last_over_time(ALERTS{alertstate='firing'}[10m])")
 [ -z "$fired" ] || fail "alerts fire although the cluster is healthy:"$'\n'"$fired"
 await "no alert" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillingUp|Slow)'})"
 
+# The issuer gets no refund any more.
+card=$("$suanpan" pay --debtor 3006 --card tok_1 --creditor 2 --amount 1.00 2>/dev/null | grep -om 1 '^3006-[0-9-]*')
+"$suanpan" cluster certificates --revoke card-issuer-3006 >/dev/null
+await_alerts CardIssuerDown
+"$suanpan" payment refund "$card" >/dev/null 2>&1
 for _ in {1..58}; do "$suanpan" window cut-off >/dev/null; done
 # No certificate is valid for longer than its authority. This one now expires in 20 days.
 authority=$SUANPAN_DIR/certificates/ca
@@ -130,6 +135,7 @@ sed -i "s/version!='[^']*'/version!='0.0.0'/" "$files/alerts.yml"
 kill -HUP "$prometheus"
 await_alerts SettlementBacklog SettlementStalled TableFull CertificateExpiring ClockSkew FaultActive VersionMismatch
 await_alerts DiskFull DiskFillingUp ReplicaNotVoting GatewayCertificateExpiring
+await_alerts CardBooksDiffer
 # Two of three cities.
 "$suanpan" cluster kill 1,2,3,4 >/dev/null
 await_alerts NoLeader NodeDown GatewayCheckFailing GatewayBehind

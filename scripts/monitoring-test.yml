@@ -40,6 +40,8 @@ tests:
       - {series: 'up{cluster="0123456789abcdef0123456789abcdef", gateway="1"}', values: 0+0x250}
       - {series: 'suanpan_gateway_check_failing{gateway="2", check="store"}', values: 1+0x250}
       - {series: 'suanpan_gateway_inbox_lag_seconds{gateway="2"}', values: 11+0x250}
+      - {series: 'suanpan_card_signed_on{gateway="card-link"}', values: 0+0x250}
+      - {series: 'suanpan_card_oldest_row_seconds{gateway="card-link"}', values: 16+15x250}
       - {series: 'suanpan_gateway_limit_fill_ratio{gateway="2", limit="requests"}', values: 0.81+0x250}
       - {series: 'suanpan_gateway_certificate_expiry_seconds{gateway="2"}', values: 2591999+0x250}
     promql_expr_test:
@@ -75,7 +77,12 @@ tests:
           - {labels: '{alertname="SuanpanGatewayDown"}', value: 1}
           - {labels: '{alertname="SuanpanGatewayCheckFailing"}', value: 1}
           - {labels: '{alertname="SuanpanGatewayBehind"}', value: 1}
+          - {labels: '{alertname="SuanpanCardIssuerDown"}', value: 1}
           - {labels: '{alertname="SuanpanGatewayLimitFull"}', value: 1}
+      - expr: *new
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="SuanpanCardBooksDiffer"}', value: 1}
       - expr: *new
         eval_time: 11m
         exp_samples:
@@ -104,6 +111,8 @@ tests:
       - {series: 'up{cluster="0123456789abcdef0123456789abcdef", gateway="1"}', values: 1+0x40 0 0 0 1+0x440}
       - {series: 'suanpan_gateway_check_failing{gateway="2", check="store"}', values: 0+0x40 1 1 1 0+0x440}
       - {series: 'suanpan_gateway_inbox_lag_seconds{gateway="2"}', values: 10+0x480}
+      - {series: 'suanpan_card_signed_on{gateway="card-link"}', values: 1+0x40 0 0 0 1+0x440}
+      - {series: 'suanpan_card_oldest_row_seconds{gateway="card-link"}', values: 15+0x480}
       - {series: 'suanpan_gateway_limit_fill_ratio{gateway="2", limit="requests"}', values: 0.8+0x480}
       - {series: 'suanpan_gateway_certificate_expiry_seconds{gateway="2"}', values: 2600000+0x480}
       # Node 2 takes over from node 1.

@@ -109,7 +109,8 @@ private struct ExampleShell {
         let words = command.split(separator: " ").dropFirst()
         if words.starts(with: ["cluster", "up"]), !words.contains("--detach") { return "Send a payment" }
         if words.first == "console" { return "http://" }
-        if words.first == "gateway", !words.contains("add") { return "listening" }
+        if words.first == "gateway", !words.contains("add"), !words.contains("--list") { return "listening" }
+        if words.starts(with: ["simulate", "issuer"]) { return "listens" }
         if words.first == "node" { return "leader" }
         let isEndless =
             words.starts(with: ["payment", "subscribe"]) || words.contains("--follow") || words.contains("--watch")

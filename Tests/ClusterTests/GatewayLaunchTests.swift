@@ -128,7 +128,7 @@ extension Child {
 }
 
 extension Outcome {
-    fileprivate func expect(_ code: Int32, _ text: String, at place: SourceLocation = #_sourceLocation) {
+    func expect(_ code: Int32, _ text: String, at place: SourceLocation = #_sourceLocation) {
         #expect(self.code == code && (out + error).contains(text), "\(self)", sourceLocation: place)
     }
 }

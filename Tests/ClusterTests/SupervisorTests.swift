@@ -18,7 +18,7 @@ extension RealProcesses {
         try cluster.pause(.node(2))
         // Swift ends a thread that has been idle for five seconds. No child may end together with such a thread.
         sleep(6)
-        #expect(cluster.processes.count == 7, "supervisor, nodes, banks, gateway and console")
+        #expect(cluster.processes.count == 9, "supervisor, nodes, banks, gateway, card link, issuer and console")
         let supervisor = try cluster.supervisor()
         let groups = ["/sys/fs/cgroup/cpu", "/sys/fs/cgroup"].map { "\($0)/suanpan-\(supervisor)" }
         #expect(groups.contains { access($0, F_OK) == 0 } == TimedProcesses.canLimitCPU)
@@ -65,7 +65,7 @@ extension RealProcesses {
             try commands.map { try cluster.start($0) }.map { try $0.wait(seconds: 120).code }
         }
         #expect(try codes(Array(repeating: Self.up + ["--detach"], count: 3)).count { $0 == 0 } == 1)
-        #expect(cluster.processes.count == 6, "supervisor, nodes, banks and gateway")
+        #expect(cluster.processes.count == 8, "supervisor, nodes, banks, gateway, card link and issuer")
 
         // Rolling restarts take turns, so a quorum always runs.
         let restarts = try (1...3).map { try cluster.start("cluster", "restart", "\($0)") }

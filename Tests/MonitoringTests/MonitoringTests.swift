@@ -1,3 +1,4 @@
+import Cards
 import Embedded
 import Engine
 import Foundation
@@ -25,9 +26,12 @@ struct MonitoringTests {
     }
 
     @Test func queriesUseOnlyMetricsThatNodesExport() {
-        let metrics = Set((Metric.all + Metric.gateway).flatMap(\.samples))
+        let metrics = Set((Metric.all + Metric.gateway + Metric.cardLink).flatMap(\.samples))
         // Prometheus adds the last four: see ClusterTopology.metricTargets.
-        let labels = Set((Metric.all + Metric.gateway).flatMap(\.labels) + ["cluster", "node", "gateway", "alertname"])
+        let labels = Set(
+            (Metric.all + Metric.gateway + Metric.cardLink).flatMap(\.labels) + [
+                "cluster", "node", "gateway", "alertname",
+            ])
         for file in [Self.alerts, Self.dashboard] {
             let queried = Set(file.matches(of: /suanpan_[a-z_]+/).map { String($0.0) })
             #expect(queried.count > 10 && queried.isSubset(of: metrics), "unknown: \(queried.subtracting(metrics))")

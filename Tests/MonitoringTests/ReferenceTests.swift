@@ -1,3 +1,4 @@
+import Cards
 import Embedded
 import Engine
 import Foundation
@@ -13,7 +14,10 @@ struct ReferenceTests {
     private static let events: [(key: String, level: String, message: String)] =
         NodeEvent.allCases.map { ($0.rawValue, $0.definition.level.rawValue, $0.definition.message) }
         + EngineEvent.Kind.allCases.map { ($0.rawValue, $0.definition.severity.rawValue, $0.definition.message) }
-        + gatewayEvents
+        + gatewayEvents + cardEvents
+    private static let cardEvents = CardEvent.allCases.map {
+        ($0.rawValue, $0.definition.level.rawValue, $0.definition.message)
+    }
     private static let gatewayEvents = GatewayEvent.allCases.map {
         ($0.rawValue, $0.definition.level.rawValue, $0.definition.message)
     }
@@ -30,7 +34,7 @@ struct ReferenceTests {
             let time = rule.for == "0s" ? "" : ", for \(rule.for)"
             return "- \(link) (\(rule.labels["severity", default: ""])): \(meaning)\(time)"
         }
-        let metrics = (Metric.all + Metric.gateway).map { metric in
+        let metrics = (Metric.all + Metric.gateway + Metric.cardLink).map { metric in
             let labels = metric.kind == .histogram ? [] : metric.labels
             let name = metric.name + (labels.isEmpty ? "" : "{\(labels.joined(separator: ","))}")
             return "- `\(name)`\(metric.kind == .histogram ? " (histogram)" : ""): \(metric.help)"

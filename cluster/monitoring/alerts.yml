@@ -282,6 +282,24 @@ groups:
           summary: "A caller uses over 80% of the limit {{ $labels.limit }} of gateway {{ $labels.gateway }}."
           remedy: "Look the limit up in docs/reference/files.md#gateway-limits"
           runbook: "docs/reference/files.md#gateway-limits"
+      # a card link is not signed on at its issuer
+      - alert: SuanpanCardIssuerDown
+        expr: "suanpan_card_signed_on == 0"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A card link cannot reach its issuer, and declines all cards."
+          remedy: "Read why in its log, at the event card_issuer_unreachable."
+          runbook: "docs/operating/runbook.md#cards-fail"
+      # a card's reversal or refund stays open, or a card link has missed events
+      - alert: SuanpanCardBooksDiffer
+        expr: "suanpan_card_oldest_row_seconds > 15 or suanpan_card_events_total{event='card_events_missing'} > 0"
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "A card issuer's books may differ from the ledger."
+          remedy: "List what is open: suanpan gateway card-link --list<%dir%>"
+          runbook: "docs/operating/runbook.md#cards-fail"
       # a gateway's certificate expires within 30 days
       - alert: SuanpanGatewayCertificateExpiring
         expr: "suanpan_gateway_certificate_expiry_seconds < 30 * 86400"

@@ -770,7 +770,9 @@ components:
         participant: {$ref: "#/components/schemas/Participant"}
         account:
           type: string
-          description: An IBAN, a card token, or digits. It arrives as it is written.
+          description: >-
+            An IBAN, digits, or a card's token. It arrives as it is written. If the debtor is a card network, give its
+            token, which has a letter. A card number is refused.
           pattern: "^[ -~]{1,64}$"
           examples: ["6222 0212 0001 2345 678"]
         name: {type: string, minLength: 1, maxLength: 140, examples: [王小明]}

@@ -60,12 +60,13 @@ package final class Gateway: Sendable {
     /// `nil` = there is no FX provider.
     let exchange: ExchangeSettings?
     let provider = Mutex(FXProvider.Status())
+    let cardNetworks: [ParticipantID]
     let agentCache = AgentCache()
     private let roster: Mutex<[ParticipantID: Member]>
 
     package init(
         members: [ParticipantID: Member], reader: SuanpanClient, key: AccountKey, messages: MessageStore, inbox: Inbox,
-        schemas: Schemas? = nil, exchange: ExchangeSettings? = nil, log: Logger
+        schemas: Schemas? = nil, exchange: ExchangeSettings? = nil, cardNetworks: [ParticipantID] = [], log: Logger
     ) {
         roster = Mutex(members)
         self.reader = reader
@@ -74,6 +75,7 @@ package final class Gateway: Sendable {
         self.inbox = inbox
         self.schemas = schemas
         self.exchange = exchange
+        self.cardNetworks = cardNetworks
         self.log = log
     }
 

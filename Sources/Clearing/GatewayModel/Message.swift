@@ -36,6 +36,11 @@ package enum TextForm: Sendable, CustomStringConvertible {
     }
 }
 
+extension String {
+    /// Whether it could be a card's primary account number. A card network's token has a letter.
+    package var isCardNumber: Bool { !contains(where: \.isLetter) }
+}
+
 /// A participant, and its customer.
 package struct Party: Hashable, Sendable, Encodable, RequestBody {
     package var participant: ParticipantID?

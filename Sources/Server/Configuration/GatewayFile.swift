@@ -29,6 +29,8 @@ package struct GatewayFile: Hashable, Sendable {
     package var logFormat = LogFormat.text
     package var participants: [Participant] = []
     package var exchange: Exchange?
+    /// The gateways refuse a card number as an account of these participants.
+    package var cardNetworks: [ParticipantID] = []
 
     package init() {}
 
@@ -39,7 +41,8 @@ package struct GatewayFile: Hashable, Sendable {
     package init(text: String, file: String) throws(ConfigurationError) {
         let top = try YAMLValue.top(
             text, file: file, "the gateway file", required: ["participants"],
-            optional: ["hosts", "store", "logFormat", "exchange"], example: "version: 1\nparticipants: [{id: 3001}]")
+            optional: ["hosts", "store", "logFormat", "exchange", "cardNetworks"],
+            example: "version: 1\nparticipants: [{id: 3001}]")
         if let value = top["hosts"] {
             hosts = try value.list("hosts").map(TopologyFile.address)
             if hosts.isEmpty { throw value.error("there is no host", "name one, as in [localhost]") }
@@ -49,6 +52,9 @@ package struct GatewayFile: Hashable, Sendable {
             guard Self.isStore(store!) else { throw value.error("the store is no URL", "give \(Self.storeForm)") }
         }
         logFormat = try top.logFormat()
+        for item in try top["cardNetworks"]?.list("cardNetworks") ?? [] {
+            cardNetworks.append(ParticipantID(try item.number("a card network", in: 1...UInt32.max)))
+        }
         var known: Set<ParticipantID> = []
         for item in try top.required("participants").list("participants") {
             let block = try item.block("a participant", keys: ["id", "standIn"])
@@ -88,6 +94,7 @@ package struct GatewayFile: Hashable, Sendable {
             hosts: \(JSON.text(hosts))
             \(store.map { "store: \(JSON.text($0))" } ?? "# store: \(Self.storeForm)")
             logFormat: \(logFormat.rawValue)
+            cardNetworks: \(cardNetworks)
             \(provider ?? "")participants:\(lines.isEmpty ? " []" : lines.joined())
 
             """

@@ -18,7 +18,7 @@ struct GatewayCommand: ParsableCommand {
             Example:
               suanpan gateway add 28
             """,
-        subcommands: [GatewayRun.self, GatewayAdd.self], defaultSubcommand: GatewayRun.self)
+        subcommands: [GatewayRun.self, GatewayAdd.self, GatewayCardLink.self], defaultSubcommand: GatewayRun.self)
 }
 
 struct GatewayRun: AsyncParsableCommand {
@@ -89,7 +89,8 @@ struct GatewayRun: AsyncParsableCommand {
             Gateway(
                 members: members, reader: reader, key: try workspace.accountKey(),
                 messages: try MessageStore(location: location), inbox: try Inbox(path: inbox, topology: topology),
-                schemas: try schemas.map(Schemas.init(folder:)), exchange: exchange, log: log)
+                schemas: try schemas.map(Schemas.init(folder:)), exchange: exchange, cardNetworks: file.cardNetworks,
+                log: log)
         }
         let server = GatewayServer(
             gateway: gateway, host: host, port: ports.https, adminPort: ports.admin,

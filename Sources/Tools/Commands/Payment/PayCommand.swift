@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClearingModel
 import CommandSupport
+import GatewayModel
 import LocalCluster
 import Text
 
@@ -25,6 +26,7 @@ struct PayCommand: PaymentRetry {
             2, because an earlier try may have been accepted.
 
             \(example)
+              suanpan pay --debtor 3006 --card tok_visitor --creditor 2 --amount 52.00
             """)
     @Option(help: "Who pays: an id, name, BIC or member id.") var debtor: ParticipantOption?
     @Option(help: "Who submits the payment: a participant with a certificate in the workspace (default: 1).")
@@ -43,6 +45,8 @@ struct PayCommand: PaymentRetry {
     var agreement: UInt64?
     @Option(help: "Instead of --debtor and --instructing, the whole id: \(TransactionID.form).")
     var id: TransactionID?
+    @Option(help: "Pay with a foreign card: its token, as in tok_visitor. The debtor is its card network.")
+    var card: String?
     @Flag(help: "Request authorisation from the debtor's bank.") var authorise = false
     @Flag(help: "Request authorisation from the creditor's side instead.") var authoriseCreditor = false
     @Option(
@@ -51,7 +55,7 @@ struct PayCommand: PaymentRetry {
     var responseTimeout: DurationOption?
     @Option(
         in: DurationOption.waits,
-        help: "How long to wait for the outcome of an authorisation, as in 5s (default: not at all).")
+        help: "How long to wait for the outcome of an authorisation, as in 5s (default: only for a card).")
     var wait: DurationOption?
     @OptionGroup var options: PaymentOptions
 
@@ -85,9 +89,10 @@ struct PayCommand: PaymentRetry {
             kind: kind ?? (agreement == nil ? .gatewayPayment : .agreementDebit), amount: minorUnits,
             currency: currency, creditor: creditor)
         payment.agreement = agreement ?? 0
-        if authorise || authoriseCreditor {
+        if let card { payment.debtorAccount = try workspace.accountKey().token(of: card, at: debtor) }
+        if authorise || authoriseCreditor || card != nil {
             payment.requestAuthorisation(
-                by: authorise ? .debtor : .creditor, timeout: responseTimeout?.duration ?? .zero)
+                by: authoriseCreditor ? .creditor : .debtor, timeout: responseTimeout?.duration ?? .zero)
         }
         // If Ctrl-C ends the command early, the user can type it again with this id, and nobody is paid twice.
         // A name may have moved since an earlier try, so a retry shows who it is.
@@ -95,8 +100,8 @@ struct PayCommand: PaymentRetry {
             let route = await options.route(from: debtor, to: creditor)
             Terminal.note("\(payment.id)  submitting \(payment.money), \(route)")
         }
-        try await options.finish(
-            options.pay(payment, with: client, isRepeated: isRepeated, wait: wait?.duration ?? .zero))
+        let wait = wait?.duration ?? .seconds(card == nil ? 0 : 12)
+        try await options.finish(options.pay(payment, with: client, isRepeated: isRepeated, wait: wait))
     }
 
     private func checkOptions() throws(FlagError) {
@@ -108,6 +113,12 @@ struct PayCommand: PaymentRetry {
             throw FlagError("--agreement goes with --kind agreementDebit")
         }
         if let currency { _ = try amount?.minorUnits(in: currency.number) }
+        if let card, card.isCardNumber || !card.isAccountNumber {
+            throw FlagError("--card: give the card network's token, which has a letter, and never a card number")
+        }
+        if card != nil, authoriseCreditor {
+            throw FlagError("the issuer authorises --card: leave out --authorise-creditor")
+        }
         if authorise, authoriseCreditor { throw FlagError("give --authorise or --authorise-creditor, not both") }
         if responseTimeout != nil, !authorise, !authoriseCreditor {
             throw FlagError("--response-timeout goes with --authorise or --authorise-creditor")

@@ -2,10 +2,10 @@ import ArgumentParser
 
 struct SimulateCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "simulate", abstract: "Simulate banks or the central bank.",
+        commandName: "simulate", abstract: "Simulate banks, the central bank or a card issuer.",
         discussion: """
             Example:
               suanpan simulate central-bank
             """,
-        subcommands: [BankCommand.self, CentralBankCommand.self])
+        subcommands: [BankCommand.self, CentralBankCommand.self, IssuerCommand.self])
 }

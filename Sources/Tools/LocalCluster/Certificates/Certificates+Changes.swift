@@ -10,12 +10,14 @@ extension Certificates {
     package struct Entry: Hashable, Sendable {
         /// The file's name without `.pem`.
         package let name: String
-        /// Empty for an authority, and for the gateways' server.
+        /// Empty for an authority, the gateways' server and a card issuer.
         package let holders: [CertificateHolder]
         package let stored: StoredCertificate
 
         /// Whether somebody uses it in this cluster, unlike an authority or a stranger's file.
-        var isHeld: Bool { !holders.isEmpty || name == Certificates.gatewayServer }
+        var isHeld: Bool {
+            !holders.isEmpty || name == Certificates.gatewayServer || name.hasPrefix(Certificates.issuerPrefix)
+        }
     }
 
     /// The names of all certificates but those of the authorities.
@@ -73,7 +75,9 @@ extension Certificates {
         let issuer = try issuer()
         for entry in entries {
             if entry.name == Self.gatewayServer {
-                try issueServer(for: workspace.gatewayFile(), by: issuer)
+                try issueServer(entry.name, hosts: workspace.gatewayFile().hosts, by: issuer)
+            } else if entry.name.hasPrefix(Self.issuerPrefix) {
+                try issueServer(entry.name, hosts: [entry.name], by: issuer)
             } else {
                 try write(entry.name, issue(entry.holders, by: issuer, cluster: cluster))
             }

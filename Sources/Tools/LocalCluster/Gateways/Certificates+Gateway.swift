@@ -22,7 +22,9 @@ extension Certificates {
     /// participants than the file is replaced.
     func issue(for file: GatewayFile, callers: [ParticipantID], cluster: ClusterID) throws(LaunchError) {
         let issuer = try issuer()
-        if !FileStore.exists(certificate(Self.gatewayServer)) { try issueServer(for: file, by: issuer) }
+        if !FileStore.exists(certificate(Self.gatewayServer)) {
+            try issueServer(Self.gatewayServer, hosts: file.hosts, by: issuer)
+        }
         for (index, first) in stride(from: 0, to: file.participants.count, by: Self.bureauSize).enumerated() {
             let name = "\(Self.clientPrefix)\(index + 1)"
             let roles = file.participants[first...].prefix(Self.bureauSize).map { CertificateHolder.participant($0.id) }
@@ -43,11 +45,11 @@ extension Certificates {
         }
     }
 
-    func issueServer(for file: GatewayFile, by issuer: CertificateAuthority) throws(LaunchError) {
-        let issued = try Self.attempt("\(certificate(Self.gatewayServer)) cannot be made") {
-            try issuer.issue(uris: [], hosts: file.hosts, name: "gateway", serves: true, validity: Self.validity)
+    func issueServer(_ name: String, hosts: [String], by issuer: CertificateAuthority) throws(LaunchError) {
+        let issued = try Self.attempt("\(certificate(name)) cannot be made") {
+            try issuer.issue(uris: [], hosts: hosts, name: name, serves: true, validity: Self.validity)
         }
-        try write(Self.gatewayServer, issued)
+        try write(name, issued)
     }
 
     func writeBrowserFile(_ name: String) throws(LaunchError) {

@@ -87,7 +87,7 @@ extension Supervisor {
         update(child.name) { $0.ending = ending }
         if now.phase == .running { progress("\(child.title) \(ending)") }
         // A wrong file or a port in use needs an operator.
-        if child.gateway != nil, ending != .exited(LaunchError.configuration("").exitCode) {
+        if child.isRevived, ending != .exited(LaunchError.configuration("").exitCode) {
             Task { try? await revive(status) }
         }
     }

@@ -143,6 +143,7 @@ package actor Supervisor {
         now.phase = .running
         var children = state.hasBanks ? [Child.banks()] : []
         children += try workspace.supervisedGateways().map(Child.gateway)
+        if try workspace.cards() != nil { children += [.issuer, .cardLink] }
         for node in stopped {
             if node.rejoin == .needed, let error = workspace.mustRejoin(node) {
                 progress(error.description)

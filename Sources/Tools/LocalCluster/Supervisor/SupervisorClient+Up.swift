@@ -25,9 +25,10 @@ extension SupervisorClient {
         return times
     }
 
-    /// Waits until the gateways listen. If one does not, only says so: the cluster works without it.
+    /// Waits until the gateways and the card link are ready. If one is not, only says so: nodes work without it.
     private func awaitGateways() async throws {
-        for child in try workspace.supervisedGateways().map(Child.gateway) {
+        let link = try workspace.cards() == nil ? [] : [Child.cardLink]
+        for child in try workspace.supervisedGateways().map(Child.gateway) + link {
             let status = try await poll(every: .milliseconds(10), for: Supervisor.startTimeout) {
                 try workspace.supervision()?[child.name].flatMap { $0.isRunning && $0.report == nil ? nil : $0 }
             }

@@ -87,6 +87,7 @@ extension Workspace {
             var file = GatewayFile()
             file.logFormat = new.logFormat
             if let foreign = state.foreign {
+                file.cardNetworks = [foreign.cardNetwork]
                 for id in foreign.ids { try certificates.issue(participant: id, cluster: topology.cluster) }
                 try FileStore.replace(ratesFile, with: ForeignParticipants.rates.csv)
                 let exchange = GatewayFile.Exchange(participants: [foreign.foreignProvider, foreign.domesticProvider])

@@ -40,10 +40,10 @@ extension Workspace {
     }
 
     package func gatewayTargets(of topology: ClusterTopology) throws(LaunchError) -> [MetricTarget] {
-        try zip(supervisedGateways(), state().gateways).map { number, ports in
-            MetricTarget(
-                targets: ["127.0.0.1:\(ports.admin)"],
-                labels: ["cluster": topology.cluster.description, "gateway": "\(number)"])
+        var targets = try zip(supervisedGateways(), state().gateways).map { ("\($0)", "127.0.0.1:\($1.admin)") }
+        if let cards = try cards() { targets.append((Child.cardLink.name, "\(Self.cardHost):\(cards.admin)")) }
+        return targets.map { name, address in
+            MetricTarget(targets: [address], labels: ["cluster": topology.cluster.description, "gateway": name])
         }
     }
 }

@@ -1,0 +1,225 @@
+import ClearingModel
+import GatewayStore
+import HTTP
+import Logging
+import NIOCore
+import NIOPosix
+import SuanpanClient
+import Synchronization
+import TLS
+
+/// Runs a `CardLink` between a cluster, an issuer and a file.
+///
+/// Inputs queue up while a step waits for the disk, and the next step takes all of them: that is group commit.
+package final class CardLinkService: Sendable {
+    package struct Issuer: Sendable {
+        let address: CardAddress
+        let name: String
+        let credentials: @Sendable () throws -> TLSCredentials
+
+        /// - Parameters:
+        ///   - name: what the issuer's certificate must name.
+        ///   - credentials: reads the link's own files.
+        package init(address: CardAddress, name: String, credentials: @escaping @Sendable () throws -> TLSCredentials) {
+            (self.address, self.name, self.credentials) = (address, name, credentials)
+        }
+    }
+
+    private final class Disk {
+        let file: CardFile
+        var link: CardLink
+
+        init(file: CardFile, link: CardLink) { (self.file, self.link) = (file, link) }
+    }
+
+    private struct State {
+        var inputs: [CardLink.Input] = []
+        /// The next step saves it.
+        var cursor: FeedCursor?
+        var channel: (any Channel)?
+        var status = CardLinkStatus()
+    }
+
+    private let client: SuanpanClient
+    private let network: ParticipantID
+    private let issuer: Issuer
+    private let log: Logger
+    private let disk: Worker<Disk>
+    private let state = Mutex(State())
+    private let wakes = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    private let loop = MultiThreadedEventLoopGroup.singleton.next()
+
+    /// It blocks. The caller makes sure that no other link has this file.
+    package init(
+        network: ParticipantID, yearLimit: UInt64, path: String, client: SuanpanClient, issuer: Issuer, log: Logger
+    ) throws {
+        (self.network, self.client, self.issuer, self.log) = (network, client, issuer, log)
+        let file = try CardFile(path: path)
+        guard try file.cursor()?.cluster ?? client.topology.cluster == client.topology.cluster else {
+            throw StoreError("\(path) belongs to another cluster")
+        }
+        disk = Worker(Disk(file: file, link: try CardLink(network: network, yearLimit: yearLimit, book: file)))
+    }
+
+    /// Runs until the task is cancelled, or the file fails.
+    ///
+    /// - Parameter ready: is called when the link has signed on, or has waited for that in vain.
+    package func run(admin: CardAddress, ready: @escaping @Sendable (CardAddress) -> Void) async throws {
+        let server = try await loop.submit { [self] in
+            NIOLoopBound(CardLinkStatus.server { self.state.withLock { $0.status } }, eventLoop: loop)
+        }.get()
+        let socket = try await admin.listen(on: loop) { try server.value.accept($0) }
+        defer { socket.close(promise: nil) }
+        let bound = CardAddress(host: admin.host, port: socket.localAddress?.port ?? admin.port)
+        try await withThrowingDiscardingTaskGroup { group in
+            group.addTask { try await self.keepConnected() }
+            group.addTask { try await self.keepTime() }
+            group.addTask {
+                // Before the sign-on, the link would decline the requests that have waited for it.
+                for _ in 0..<150 where !self.state.withLock({ $0.status.isSignedOn }) {
+                    try await Task.sleep(for: .milliseconds(20))
+                }
+                self.log.write(.started, ["issuer": "\(self.issuer.address)", "admin": "\(bound)"])
+                ready(bound)
+                try await self.follow()
+            }
+            for await _ in wakes.stream {
+                let responses = try await step()
+                if !responses.isEmpty { group.addTask { await self.submit(responses) } }
+            }
+        }
+    }
+
+    private func put(_ inputs: [CardLink.Input], cursor: FeedCursor? = nil) {
+        state.withLock { state in
+            state.inputs += inputs
+            state.cursor = cursor ?? state.cursor
+        }
+        wakes.continuation.yield()
+    }
+
+    private var waitingInputs: Int { state.withLock { $0.inputs.count } }
+
+    /// Returns the responses for the ledger.
+    private func step() async throws -> [Instruction] {
+        let (inputs, cursor) = state.withLock { (exchange(&$0.inputs, with: []), $0.cursor.take()) }
+        let (outputs, isSignedOn) = try await disk.run { disk in
+            try disk.file.transaction {
+                if let cursor { try disk.file.save(cursor) }
+                return (try disk.link.step(inputs, now: Clocks.monotonic(), wall: Clocks.wall()), disk.link.isSignedOn)
+            }
+        }
+        let channel = state.withLock { state in
+            state.status.isSignedOn = isSignedOn
+            return state.channel
+        }
+        var (messages, responses) = ([[UInt8]](), [Instruction]())
+        for output in outputs {
+            switch output {
+            case .send(let message): if let bytes = try? message.encoded() { messages.append(bytes) }
+            case .respond(let record): responses.append(record)
+            case .disconnect: channel?.close(promise: nil)
+            case .log(let event, let fields): note(event, fields)
+            }
+        }
+        if !messages.isEmpty { channel?.send(messages) }
+        return responses
+    }
+
+    private func note(_ event: CardEvent, _ fields: [String: String] = [:]) {
+        state.withLock { $0.status.events[event, default: 0] += 1 }
+        log.write(event, fields)
+    }
+
+    private func keepTime() async throws {
+        for round in 0... {
+            if round % 8 == 0 {
+                let backlog = try await disk.run { try $0.file.backlog() }
+                state.withLock { $0.status.backlog = backlog }
+            }
+            wakes.continuation.yield()
+            try await Task.sleep(for: .milliseconds(250))
+        }
+    }
+
+    // MARK: - The cluster
+
+    /// If it learns nothing, the link responds again.
+    private func submit(_ responses: [Instruction]) async {
+        guard (try? await client.submit(responses, within: .seconds(2))) != nil else { return }
+        // The reply to a response does not always have the payment's outcome.
+        let ids = responses.map(\.id)
+        guard let decisions = try? await client.query(ids, within: .seconds(2)) else { return }
+        put(zip(ids, decisions).map { .decision($0, $1) })
+    }
+
+    private func follow() async throws {
+        let saved = try await disk.run { try $0.file.cursor() }
+        var (cursor, savedAt) = (saved ?? .start(of: client.topology), ContinuousClock.now)
+        var last = cursor
+        while true {
+            do {
+                for try await batch in client.events(
+                    of: network, filter: [.authorisations, .debits, .credits], from: cursor)
+                {
+                    // A new file lacks nothing of the days before it.
+                    if batch.mayHaveGaps, saved != nil || cursor[batch.shard] != .zero {
+                        note(.gap, ["shard": "\(batch.shard)"])
+                    }
+                    cursor = batch.cursor
+                    // Other participants move the cursor too. That is not worth a sync each time.
+                    guard !batch.events.isEmpty || cursor != last && savedAt + .seconds(10) < .now else { continue }
+                    (last, savedAt) = (cursor, .now)
+                    put([.events(batch.events)], cursor: cursor)
+                    while waitingInputs > 256 { try await Task.sleep(for: .milliseconds(5)) }
+                }
+            } catch let error as ClientError {
+                note(.clusterFailed, ["error": "\(error)"])
+                // After an unsafe recovery, a shard gives the lost ordinals to new payments.
+                if case .refused(let refusal) = error, refusal.code == .cursorAhead {
+                    cursor = .start(of: client.topology)
+                }
+            }
+            try await Task.sleep(for: .seconds(1))
+        }
+    }
+
+    // MARK: - The issuer
+
+    private func keepConnected() async throws {
+        for attempt in 0... {
+            do {
+                try await converse(issuer.credentials())
+                note(.disconnected, ["error": "the connection has ended"])
+            } catch {
+                try Task.checkCancellation()
+                // An issuer that starts together with the link needs a moment.
+                if attempt % 30 == 10 { note(.disconnected, ["error": "\(error)"]) }
+            }
+            try await Task.sleep(for: .milliseconds(attempt < 10 ? 100 : 500))
+        }
+    }
+
+    /// Returns when the connection has ended.
+    private func converse(_ credentials: TLSCredentials) async throws {
+        let channel = try await ClientBootstrap(group: loop).connectTimeout(.seconds(5)).channelInitializer {
+            [self] channel in
+            loop.makeCompletedFuture {
+                try channel.carryCardMessages(with: credentials, issuer: issuer.name) { [self] result in
+                    if case .failure(let error) = result { note(.disconnected, ["error": "\(error)"]) }
+                } receive: { [self] bytes in
+                    // The link repeats or reverses whatever stays without a response.
+                    if waitingInputs < 4_096 { put([.received(bytes)]) }
+                }
+            }
+        }.connect(host: issuer.address.host, port: issuer.address.port).get()
+        state.withLock { $0.channel = channel }
+        put([.connected])
+        channel.closeFuture.whenComplete { _ in self.put([.disconnected]) }
+        defer { channel.close(promise: nil) }
+        // A new handshake checks changed certificates and revocation lists.
+        while channel.isActive, (try? issuer.credentials()) ?? credentials == credentials {
+            try await Task.sleep(for: .seconds(1))
+        }
+    }
+}

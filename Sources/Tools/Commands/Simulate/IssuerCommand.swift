@@ -1,0 +1,38 @@
+import ArgumentParser
+import Cards
+import CommandSupport
+import Configuration
+import LocalCluster
+
+struct IssuerCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "issuer", abstract: "Simulate the issuer behind a card network, until Ctrl-C.",
+        discussion: """
+            It speaks ISO 8583 with the network's card link, knows every token, and bills in euros. It declines a payment \
+            of more than 10,000.00. Its books are only in memory. 'suanpan cluster up' runs one by itself.
+
+            Example:
+              suanpan simulate issuer --listen 127.0.0.1:0
+            """)
+
+    @OptionGroup var options: CardNetworkOptions
+    @Option(help: "Where to listen, as HOST:PORT; port 0 = any (default: as in the cluster).") var listen: CardAddress?
+
+    func run() async throws {
+        let (workspace, (network, usual, _)) = (options.workspace, try options.chosen())
+        guard let address = listen ?? usual else { throw FlagError("give --listen HOST:PORT") }
+        let (name, cluster) = (
+            Certificates.issuerName(of: network), try TopologyFile.topology(path: workspace.topologyFile).cluster
+        )
+        try await onThread { try workspace.certifyIssuer(of: network) }
+        _ = try Access.identity(name, workspace)
+        try await untilInterrupted {
+            try await SimulatedIssuer.serve(network, of: cluster, at: address) {
+                try workspace.certificates.credentials(name)
+            } ready: {
+                Terminal.note("the issuer of card network \(network) listens on \($0)")
+                Supervisor.report(ChildReport(address: "\($0)"))
+            }
+        }
+    }
+}

@@ -1,0 +1,213 @@
+import Cards
+import ClearingModel
+import Foundation
+import GatewayStore
+import Testing
+import Wire
+
+/// Single rules of the link, with its real file.
+final class CardLinkTests {
+    private let folder = FileManager.default.temporaryDirectory.appending(path: "cards-\(UUID())").path
+    private var file: CardFile
+    private var link: CardLink
+    private var issuer = SimulatedIssuer()
+    /// In milliseconds.
+    private var now: UInt64 = 0
+
+    init() throws {
+        file = try CardFile(path: "\(folder)/link.sqlite")
+        link = try CardLink(network: network, yearLimit: 10_000, book: file)
+        try signOn()
+    }
+
+    deinit { try? FileManager.default.removeItem(atPath: folder) }
+
+    @discardableResult
+    private func step(_ inputs: CardLink.Input..., after time: UInt64 = 0) throws -> [CardLink.Output] {
+        now += time
+        return try file.transaction { try link.step(inputs, at: now) }
+    }
+
+    @discardableResult
+    private func see(_ record: Instruction, _ outcome: Outcome) throws -> [CardLink.Output] {
+        try step(.events([FeedLine(Decision(outcome), record)]))
+    }
+
+    @discardableResult
+    private func answer(_ message: CardMessage, _ change: (inout CardMessage) -> Void = { _ in }) throws -> [CardLink
+        .Output]
+    {
+        var response = issuer.respond(to: message)!
+        change(&response)
+        return try step(.received(response.encoded()))
+    }
+
+    @discardableResult
+    private func signOn() throws -> [CardLink.Output] {
+        let outputs = try step(.connected)
+        return try outputs + answer(outputs.sent(.network))
+    }
+
+    private func restart() throws -> [CardLink.Output] {
+        file = try CardFile(path: "\(folder)/link.sqlite")
+        link = try CardLink(network: network, yearLimit: 10_000, book: file)
+        return try signOn()
+    }
+
+    @discardableResult
+    private func pay(_ payment: Instruction) throws -> CardMessage {
+        let request = try see(payment, .reserved).sent(.request)
+        #expect(try answer(request) == [.respond(payment.accepting)])
+        #expect(try step(.decision(payment.id, Decision(.accepted))) == [])
+        return request
+    }
+
+    private func state(_ record: Instruction) throws -> CardRow.State? { try file.row(record.id)?.state }
+
+    @Test(arguments: [
+        ("51", Outcome.accountInsufficientFunds), ("43", .accountBlocked), ("61", .accountLimitExceeded),
+        ("54", .debtorAccountClosed), ("1A", .payerNotVerified), ("10", .debitDeclined),
+    ])
+    func responseCodesAreBankReasons(code: String, reason: Outcome) throws {
+        let request = try see(cardPayment(1), .reserved).sent(.request)
+        #expect(try answer(request) { $0[.responseCode] = code } == [.respond(cardPayment(1).rejecting(reason))])
+    }
+
+    @Test func aLateApprovalIsRefusedAndReversed() throws {
+        let payment = cardPayment(1)
+        let request = try see(payment, .reserved).sent(.request)
+        #expect(try step(after: 7_999) == [])
+        now += 1
+        let late = try answer(request)
+        #expect(
+            late.reasons == ["the 0210 is late or repeated"] && late.last == .respond(payment.rejecting(.debitDeclined))
+        )
+        for open in [Decision(.reserved), Decision(.notReserved), Decision(.unsupported, .notFound)] {
+            #expect(try step(.decision(payment.id, open)) == [])
+        }
+        let reversal = try step(.decision(payment.id, Decision(.debitDeclined))).sent(.reversal)
+        #expect(reversal[.original] == "0200" + "000001" + "1230000000" + "00000000001" + "00000000000")
+        #expect(try answer(reversal) { $0[.responseCode] = "96" }.reasons == ["the 0430 has the code 96"])
+        #expect(try step(after: 1_000).sent(.reversal) == reversal)
+        try answer(reversal)
+        #expect(try state(payment) == .reversed && issuer.bookings.values.allSatisfy { $0 == 0 })
+    }
+
+    @Test func wrongMessagesApproveNothing() throws {
+        let request = try see(cardPayment(1), .reserved).sent(.request)
+        #expect(try step(.received([1, 2, 3, 4])).reasons == ["the type is malformed"])
+        for (field, value) in [(CardMessage.Field.reference, "ZZZZZZZZZZZZ"), (.trace, "000002")] {
+            #expect(try answer(request) { $0[field] = value }.reasons == ["the link has sent no request for this 0210"])
+        }
+        #expect(try answer(request) { $0.kind = .reversalResponse }.reasons.count == 1)
+        #expect(try step(.received(request.encoded())).sent(.response)[.responseCode] == "12")
+        let changes: [(CardMessage.Field, String?)] = [
+            (.amount, "000000000001"), (.currency, "978"), (.billingRate, nil),
+        ]
+        for (sequence, (field, value)) in zip(2..., changes) {
+            let payment = cardPayment(UInt64(sequence), amount: 2)
+            let outputs = try answer(see(payment, .reserved).sent(.request)) { $0[field] = value }
+            #expect(outputs.reasons.count == 1 && outputs.last == .respond(payment.rejecting(.debitDeclined)))
+        }
+    }
+
+    @Test func aRestartDeclinesAndTheLedgerDecides() throws {
+        let payment = cardPayment(1)
+        try answer(see(payment, .reserved).sent(.request))
+        #expect(try restart().contains(.respond(payment.rejecting(.debitDeclined))))
+        #expect(try see(payment, .reserved) == [])
+        // The refund overtakes the news that the first approval was in time.
+        #expect(try see(refund(1, 5_200, of: payment), .accepted) == [])
+        try step(.decision(payment.id, Decision(.accepted)))
+        #expect(try step(after: 1_000).sent(.refund).number(.billingAmount) == 682)
+    }
+
+    @Test func refundsAddUpAtTheOriginalRate() throws {
+        let payment = cardPayment(1, amount: 1_001)
+        try answer(see(payment, .reserved).sent(.request)) { $0[.billingRate] = "71319999" }
+        try see(payment, .accepted)
+        now += 29 * 86_400_000
+        _ = try restart()
+        var billed: [UInt64?] = []
+        for (sequence, amount) in zip(1..., [500, 1, 500] as [UInt64]) {
+            let back = refund(UInt64(sequence), amount, of: payment)
+            let advice = try see(back, .accepted).sent(.refund)
+            #expect(advice[.billingRate] == "71319999" && advice.number(.token) == .max)
+            billed.append(advice.number(.billingAmount))
+            #expect(try answer(advice) + see(back, .accepted) == [] && state(back) == .booked)
+        }
+        #expect(billed == [65, 1, 66])
+    }
+
+    @Test func whatTheLinkCannotKnowWaitsForAnOperator() throws {
+        let (paid, forgotten, stray) = (cardPayment(1, amount: 100), cardPayment(2), cardPayment(3, amount: 1))
+        try pay(paid)
+        try answer(see(forgotten, .reserved).sent(.request))
+        #expect(try step(.decision(forgotten.id, Decision(.unsupported, .expired))).reasons.count == 1)
+        let wrong = [
+            refund(1, 101, of: paid), refund(2, 1, of: paid, by: ParticipantID(2)), refund(3, 1, of: cardPayment(9)),
+        ]
+        for record in wrong + [stray] { #expect(try see(record, .accepted).reasons.count == 1) }
+        #expect(try step(after: 5_000) == [] && file.backlog()[.unresolved]?.count == 5)
+
+        #expect(throws: StoreError.self) { try file.resolve(paid.id, reverses: true) }
+        #expect(throws: StoreError.self) { try file.resolve(wrong[0].id, reverses: true) }
+        for record in wrong + [stray] { try file.resolve(record.id, reverses: false) }
+        try file.resolve(forgotten.id, reverses: true)
+        try answer(step().sent(.reversal))
+        #expect(try file.unfinished(limit: 9).isEmpty)
+    }
+
+    @Test func aCardsYearIsLimited() throws {
+        func isOver(_ payment: Instruction) throws -> Bool {
+            try see(payment, .reserved) == [.respond(payment.rejecting(.accountLimitExceeded))]
+        }
+        try pay(cardPayment(1, amount: 6_000, day: BusinessDay(year: 2026, month: 1, day: 1)!))
+        #expect(try !isOver(cardPayment(2, amount: 4_000)) && isOver(cardPayment(3, amount: 1)))
+        #expect(try !isOver(cardPayment(4, card: 7)) && !isOver(cardPayment(5, day: today.next.next)))
+        try see(cardPayment(2, amount: 4_000), .debtorTimeout)
+        #expect(try !isOver(cardPayment(6, amount: 4_000)))
+
+        try pay(cardPayment(7, day: BusinessDay(year: 2028, month: 6, day: 1)!))
+        #expect(try file.newest()?.trace == 6 && file.unfinished(limit: 9).count == 4, "open rows stay for ever")
+        #expect(try file.row(cardPayment(1, day: BusinessDay(year: 2026, month: 1, day: 1)!).id) == nil)
+    }
+
+    @Test func echoesFindADeadConnection() throws {
+        #expect(try step(after: 9_999) == [])
+        let echo = try step(after: 1).sent(.network)
+        #expect(echo[.networkCode] == "301")
+        #expect(try step(.received(echo.encoded())).sent(.networkResponse)[.responseCode] == "00")
+        #expect(try step(after: 19_999).sent(.network)[.networkCode] == "301" && step(after: 1) == [.disconnect])
+        #expect(try see(cardPayment(1), .reserved) == [.respond(cardPayment(1).rejecting(.debitDeclined))])
+        #expect(try state(cardPayment(1)) == nil, "an outage must not pile up reversals")
+    }
+
+    @Test func traceNumbersWrapAndBadRowsBlockNobody() throws {
+        try pay(cardPayment(1, amount: 1))
+        for sequence in 2...301 as ClosedRange<UInt64> {
+            let payment = cardPayment(sequence, amount: 1)
+            try step(.events([FeedLine(Decision(.reserved), payment), FeedLine(Decision(.debtorTimeout), payment)]))
+        }
+        let database = try SQLite(path: "\(folder)/link.sqlite", setUp: [])
+        try database.run("UPDATE rows SET record = x'00' WHERE trace = 2")
+        try database.run("UPDATE rows SET trace = 999999 WHERE trace = 301")
+        // The issuer confirms none of them. All but the damaged one have their turn again.
+        let repeated = try step(after: 1_000) + step()
+        #expect(Set(repeated).count == 299 && repeated.count == 299)
+        #expect(try state(cardPayment(2)) == .unresolved && pay(cardPayment(302))[.trace] == "000001")
+    }
+}
+
+extension [CardLink.Output] {
+    /// The only message of this kind.
+    fileprivate func sent(_ kind: CardMessage.Kind) throws -> CardMessage {
+        let messages = compactMap { if case .send(let message) = $0, message.kind == kind { message } else { nil } }
+        try #require(messages.count == 1, "\(self)")
+        return messages[0]
+    }
+
+    fileprivate var reasons: [String] {
+        compactMap { if case .log(_, let fields) = $0 { fields["reason"] } else { nil } }
+    }
+}
