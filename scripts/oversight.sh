@@ -90,13 +90,13 @@ require "the mule gets and pays nothing" [ "$(sql "SELECT count(*) $again AND ou
 echo "The next payment to the mule, $id, is rejected: $outcome." | show
 
 step "5. The report, with two institutions' declarations of what they owe their customers."
-day=$(sql 'SELECT min(day) FROM payments')
+day=$(sql "SELECT min(day) FROM outcomes WHERE outcome = 'accepted'")
 mkdir -p archive/declarations
 printf '%s\n' participant,day,currency,owedDecimal "1,$day,CNY,500000000.00" "2,$day,CNY,1400000000.00" \
     >archive/declarations/institutions.csv
-oversight report "${stolen[@]/#/--trace=}" | grep -v '^written' | show
+oversight report "${stolen[@]/#/--trace=}" | sed '$d' | show
 require "institution 1 is covered" grep -q "^$day,1,.*,covered," report/reserves.csv
 require "institution 2 has a shortfall" grep -q "^$day,2,.*,shortfall," report/reserves.csv
 require "the report counts the blocked payments" grep -q blockedByAuthority report/rejections.csv
 require "the page draws the trace" grep -qF ">$mule<" report/report.html
-step "Open $work/report/report.html. Each bank's notice is in $work/notices."
+echo "Open $work/report/report.html. Each bank's notice is in $work/notices."
