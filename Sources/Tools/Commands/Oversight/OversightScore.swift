@@ -29,7 +29,8 @@ struct OversightReplay: AsyncParsableCommand {
             sent without authorisation, so use a cluster of its own, made with --no-authorisation.
 
             Examples:
-              echo time,payer,payee,amount,merchant,pattern,payer_attempt,payee_attempt > set.csv
+              echo time,payer,payee,amount,merchant,pattern,payer_attempt,payee_attempt \\
+                > set.csv
               echo 1662000000,alice,bob,52.00,,fan-in,,1 >> set.csv
               suanpan oversight replay set.csv --key key.csv
             """)
