@@ -37,6 +37,7 @@ struct ClusterStatus: Decodable {
         var commit: UInt64
         var applied: UInt64
         var replicas: [Int]
+        var directoryVersion: UInt64
     }
 
     struct Banks: Decodable {

@@ -15,7 +15,7 @@ struct MerchantTests {
         let wallet = TestClient([.participant(ParticipantID(2))])
         cluster.connect(wallet, to: try #require(cluster.leader(of: .directory)))
         let subjects: [(request: UInt64, subject: DirectoryListRequest.Subject)] = [
-            (1, .merchants), (2, .participants), (3, .permissions), (4, .profiles),
+            (1, .merchants), (2, .participants), (3, .permissions), (4, .profiles), (5, .blocks),
         ]
         for (request, subject) in subjects {
             var writer = WireWriter()
@@ -26,6 +26,6 @@ struct MerchantTests {
         let reply: DirectoryListReply? = wallet.reply(to: 1)
         #expect(reply?.items == [.merchant(merchant(5_001))])
         #expect((wallet.reply(to: 4) as DirectoryListReply?)?.items == [.profile(profile)]);
-        #expect(wallet.refusals[2]?.code == .unauthorised && wallet.refusals[3]?.code == .unauthorised)
+        #expect([2, 3, 5].allSatisfy { wallet.refusals[$0]?.code == .unauthorised })
     }
 }

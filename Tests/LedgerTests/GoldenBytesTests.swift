@@ -33,6 +33,7 @@ struct GoldenBytesTests {
         let overrides = CalendarOverrides(openedThrough: BusinessDay(1))
         let replies = driver.apply([
             [.participant(bank(1)), .participant(bank(2))], [.permission(permission), .calendar(overrides)],
+            [.block(block(1, 7)), .block(block(2, 8, .receiving)), .block(block(1, 7, .lifted))],
         ])
         #expect(replies.allSatisfy { $0.failures.isEmpty })
         let reply = driver.apply(.schedule(seconds: 7_200))

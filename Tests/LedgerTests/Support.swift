@@ -72,6 +72,20 @@ final class ShardDriver {
         }
     }
 
+    /// One page that replaces these rows of the table of blocks.
+    func load(blocks: [BlockRow]) {
+        let first = ledger.directoryCursor
+        let rows = zip(1..., blocks).map { Versioned(version: DirectoryVersion(first.rawValue + $0), record: $1) }
+        let last = rows.last?.version ?? first
+        let update = DirectoryUpdate(
+            after: first, through: last, newest: last, calendar: ClearingCalendar(), secret: testSecret,
+            participants: [], permissions: [], blocks: rows)
+        entry { builder in
+            let added = builder.add(update)
+            precondition(added)
+        }
+    }
+
     /// The next entries name these windows, as if the leader had learned of them.
     func setWindows(open: UInt32, settled: UInt32 = 0) {
         sequence.windows.raise(to: WindowState(open: WindowID(open), settled: WindowID(settled)))
@@ -128,6 +142,18 @@ extension [ShardDriver] {
                 }
             }
         }
+    }
+}
+
+func block(_ participant: UInt32, _ account: UInt64, _ scope: AccountBlock.Scope = .both) -> AccountBlock {
+    AccountBlock(participant: ParticipantID(participant), account: account, scope: scope)
+}
+
+extension Instruction {
+    func between(_ payer: UInt64, _ payee: UInt64) -> Instruction {
+        var record = self
+        (record.debtorAccount, record.creditorAccount) = (payer, payee)
+        return record
     }
 }
 

@@ -21,7 +21,8 @@ struct PayerAdviceTests {
         let code = try #require(outcome.isoReason)
         #expect(text.contains(" (\(code)): "), "\(text)")
         #expect(text.hasSuffix("before 2026-11-23 18:00 UTC") == outcome.canBeResumed, "\(text)")
-        #expect(text.hasSuffix("use a new id") == (outcome.isKept && !outcome.canBeResumed), "\(text)")
+        let mayTryAgain = outcome.isKept && outcome != .blockedByAuthority
+        #expect(text.hasSuffix("use a new id") == (mayTryAgain && !outcome.canBeResumed), "\(text)")
     }
 
     @Test func examples() {
@@ -32,6 +33,9 @@ struct PayerAdviceTests {
         #expect(
             advice(.debtorTimeout, until: nil)
                 == "no authorisation response from bank 17 in time (AB11): wait a moment, and use a new id")
+        #expect(
+            advice(.blockedByAuthority)
+                == "stopped for a regulatory reason (RR04): do not try again, and contact the bank")
         #expect(advice(.dayNotOpen, until: nil) == "business day 20261123 is not open yet (DT04): try again later")
         #expect(advice(.creditorUnknown, to: 99_999) == "unknown creditor 99999 (CNOR): correct it, and use a new id")
         #expect(advice(.creditorUnknown) == "unknown creditor (CNOR): correct it, and use a new id")

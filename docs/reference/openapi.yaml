@@ -900,7 +900,12 @@ components:
             The cluster's own id, with a number as reference. Tell duplicates by it: `id` has the sender's text only
             while the message is there, and not in the event of a cancellation.
         status: {type: string, enum: [accepted, rejected, pending, unknown]}
-        outcome: {type: string, description: The ledger's outcome., examples: [accepted, insufficientFunds, reserved]}
+        outcome:
+          type: string
+          description: >-
+            The ledger's outcome. `blockedByAuthority` (RR04) is final: an authority has blocked one of the accounts.
+            Do not advise the payer to try another way.
+          examples: [accepted, insufficientFunds, reserved, blockedByAuthority]
         isoReason: {type: string, description: The status reason code of a rejection., examples: [AM23]}
         guidance: {type: string, description: What the payer can do about a rejection., examples: [fund, wait, none]}
         window: {type: integer, description: The settlement window of an accepted payment.}

@@ -66,6 +66,7 @@ package struct Recovery: Sendable {
         var lossy: [ShardID] = []
         if acceptLoss {
             lossy = try recovered(leaderless, client.topology)
+            if lossy.contains(.directory) { try await skipLostVersions(poll) }
             try await restarts.restart(restarts.streams(with: lossy), timeout: end - .now)
         }
         if leaderless.isEmpty, waiting.isEmpty {
@@ -83,6 +84,22 @@ package struct Recovery: Sendable {
                     + "'suanpan payment subscribe N --from start\(flag)'")
         }
         if !waiting.isEmpty { report("voting again: \(waiting.map(\.replica.node).named)") }
+    }
+
+    /// A shard ignores changes whose versions it has had before. So the recovered directory uses up the versions that
+    /// it has lost, and no later change, such as a block, is ignored.
+    private func skipLostVersions(_ poll: StatusPoll) async throws {
+        let newest = poll.newestDirectory
+        let page = try await client.send(DirectoryListRequest(.participants, maximumItems: 1))
+        if newest > page.version, case .participant(let any)? = page.items.first {
+            // Lifting a block that does not exist takes a version, and changes nothing.
+            let nothing = AccountBlock(participant: any.id, account: .random(in: 1 ... .max), scope: .lifted)
+            let count = Int(newest.rawValue - page.version.rawValue)
+            try await workspace.change(Array(repeating: .block(nothing), count: count))
+        }
+        report(
+            "the directory may have lost its newest changes: import participants, permissions and blocks again, and "
+                + "compare 'suanpan oversight block list\(flag)' with the authorities' orders")
     }
 
     /// The shards that may have lost payments. An earlier recovery may have been interrupted before it restarted their

@@ -41,6 +41,8 @@ struct StatusPoll {
 
     func survivors(of shard: ShardID) -> [Replica] { survivors.filter { $0.status.shard == shard } }
 
+    var newestDirectory: DirectoryVersion { survivors.map(\.status.directoryVersion).max() ?? .zero }
+
     /// Replicas that run but do not vote in all their groups yet, each with the groups in which it does not vote.
     var waiting: [(replica: ReplicaID, shards: [ShardID])] {
         replicas.compactMap { replica in

@@ -4,8 +4,8 @@ import TLS
 import Text
 import Wire
 
-/// Turns one row of a CSV file into a participant, a permission or a merchant. Checks every field, so that the user
-/// sees all errors of the row at once.
+/// Turns one row of a CSV file into a participant, a permission, a merchant or a block. Checks every field, so that the
+/// user sees all errors of the row at once.
 struct RowReader {
     let header: CSVHeader
     let fields: [CSVTable.Field]
@@ -207,16 +207,39 @@ struct RowReader {
             return wrong("accountToken", "a token has 0x and 16 hexadecimal digits; an account goes into 'account'")
         }
         if field("accountToken") != nil { return wrong("account", "give account or accountToken, not both") }
+        return token(of: account, in: "account", at: acquirer, key: key)
+    }
+
+    /// `nil` if there are errors.
+    ///
+    /// - Parameter accountKey: `nil` = the file has tokens.
+    mutating func block(key accountKey: AccountKey?) -> AccountBlock? {
+        let participant = participantID("participant")
+        let scope: AccountBlock.Scope? = field("scope") == nil ? .both : name("scope")
+        guard let text = required(accountKey == nil ? "accountToken" : "accountNumber") else { return nil }
+        let account: UInt64? =
+            if accountKey == nil {
+                BlockFile.token(text) ?? wrong("accountToken", "give a number other than 0, or 0x and 16 digits")
+            } else {
+                token(of: text, in: "accountNumber", at: participant ?? .none, key: accountKey)
+            }
+        guard let participant, let scope, let account else { return nil }
+        return AccountBlock(participant: participant, account: account, scope: scope)
+    }
+
+    private mutating func token(
+        of account: String, in column: String, at participant: ParticipantID, key: AccountKey?
+    ) -> UInt64? {
         // A spreadsheet keeps 15 digits of a number.
         let isRounded =
             account.count > 15 && account.allSatisfy(\.isNumber) && account.dropFirst(15).allSatisfy { $0 == "0" }
         if isRounded || account.uppercased().contains("E+") {
-            return wrong("account", "a spreadsheet may have lost digits: check the number, and write it with spaces")
+            return wrong(column, "a spreadsheet may have lost digits: check the number, and write it with spaces")
         }
         guard account.isAccountNumber, let key else {
-            return wrong("account", "an account has up to 64 printable ASCII characters, with a letter or a digit")
+            return wrong(column, "an account has up to 64 printable ASCII characters, with a letter or a digit")
         }
-        return key.token(of: account, at: acquirer)
+        return key.token(of: account, at: participant)
     }
 
     private mutating func latin(_ name: String, atMost count: Int) -> String {

@@ -199,7 +199,7 @@ package struct DirectoryFile: Sendable {
         case .merchant(let merchant): "merchant \(merchant.id)"
         case .profile(let profile): "profile of \(profile.participant)"
         case .defaulted(let id, _): "default of \(id)"
-        case .block(let block): "block of token \(block.account) at \(block.participant)"
+        case .block(let block): "block of token \(Int64(bitPattern: block.account)) at \(block.participant)"
         case .calendar: "calendar"
         }
     }

@@ -24,4 +24,10 @@ extension SuanpanClient {
     package func permissions() async throws -> [Permission] {
         try await list(.permissions).compactMap { if case .permission(let one) = $0 { one } else { nil } }
     }
+
+    /// Ascending by participant and token.
+    package func blocks() async throws -> [AccountBlock] {
+        try await list(.blocks).compactMap { if case .block(let one) = $0 { one } else { nil } }
+            .sorted { ($0.participant, $0.account) < ($1.participant, $1.account) }
+    }
 }

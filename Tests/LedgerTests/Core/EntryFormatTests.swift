@@ -31,7 +31,7 @@ struct EntryFormatTests {
                 record: Permission(
                     instructing: ParticipantID(1), debtors: .every(.bank), maximumAmount: 5, floorLimit: 4,
                     dailyCap: 6, status: .withdrawn))
-        ])
+        ], blocks: [Versioned(version: DirectoryVersion(2), record: BlockRow(number: 9, block: block(1, 8, .paying)))])
 
     static let restart = CreditRestart(destination: ShardID(3), number: 7)
     static let windows = WindowState(open: WindowID(9), settled: WindowID(7))

@@ -6,6 +6,8 @@ import Testing
 /// Seeded random entries against the fast ledger and the plain model.
 struct RandomWorld {
     var random: SeededRandom
+    /// Draws blocks and accounts.
+    var accounts: SeededRandom
     let slots = SlotMap(shardCount: 3)
     let driver: ShardDriver
     var model: ModelLedger
@@ -24,6 +26,7 @@ struct RandomWorld {
 
     init(seed: UInt64, mask: UInt64 = .max) {
         random = SeededRandom(seed: seed)
+        accounts = SeededRandom(seed: ~seed)
         // So little room for reservations and refunds that some payments find none.
         let options = LedgerOptions(
             fingerprintMask: mask, reservations: 8, products: ProductLimits(refundDays: 3, refundedPayments: 12))
@@ -53,6 +56,9 @@ struct RandomWorld {
         driver.load(participants, unique)
         for participant in participants { model.participants[participant.id] = participant }
         for permission in unique { model.set(permission) }
+        let rows = (0..<3).map { _ in randomBlockRow() }
+        driver.load(blocks: rows)
+        for row in rows { model.set(row) }
     }
 
     mutating func openDay(_ day: BusinessDay) {

@@ -42,6 +42,8 @@ struct ModelLedger {
     var participants: [ParticipantID: Participant] = [:]
     /// The latest permission for each instructing participant and debtors.
     var permissions: [Permission] = []
+    /// An account is in this list once at most.
+    var blocks: [BlockRow] = []
     var openDays: [BusinessDay] = []
     var newestDay = BusinessDay(0)
     var seen: [BusinessDay: [UInt64: Seen]] = [:]
@@ -88,6 +90,22 @@ struct ModelLedger {
     mutating func set(_ permission: Permission) {
         permissions.removeAll { $0.instructing == permission.instructing && $0.debtors == permission.debtors }
         permissions.append(permission)
+    }
+
+    mutating func set(_ row: BlockRow) {
+        blocks.removeAll {
+            $0.number == row.number
+                || ($0.block.participant, $0.block.account) == (row.block.participant, row.block.account)
+        }
+        if row.block.scope != .lifted { blocks.append(row) }
+    }
+
+    private func isBlocked(_ record: Instruction) -> Bool {
+        blocks.map(\.block).contains { block in
+            let account = (block.participant, block.account)
+            return block.scope != .receiving && account == (record.id.debtor, record.debtorAccount)
+                || block.scope != .paying && account == (record.creditor, record.creditorAccount)
+        }
     }
 
     mutating func open(_ day: BusinessDay) {
@@ -177,6 +195,7 @@ struct ModelLedger {
         if let refusal = missingRight(of: record) { return refusal }
         if debtor.id == creditor.id { return .sameParticipant }
         if debtor.currency != record.currency || creditor.currency != record.currency { return .currencyNotAccepted }
+        if record.kind != .refund, isBlocked(record) { return .blockedByAuthority }
         var capKey: Debtor?
         let permission = instructing.id == debtor.id ? nil : permission(for: record, debtor: debtor)
         if let permission {

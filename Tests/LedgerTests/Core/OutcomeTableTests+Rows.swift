@@ -3,7 +3,13 @@ import TestKit
 
 /// The table: a record for each outcome.
 extension OutcomeTableTests {
-    static var rows: [Row] { plain + requests + rejections + refunds + notes }
+    static var rows: [Row] { plain + requests + rejections + refunds + notes + [blocked] }
+
+    private static var blocked: Row {
+        Row(
+            outcome: .blockedByAuthority, isoReason: "RR04", disposition: .final,
+            record: payment(1, 2, 5, sequence: 1).between(77, 0))
+    }
 
     /// Payments without authorisation.
     private static var plain: [Row] {

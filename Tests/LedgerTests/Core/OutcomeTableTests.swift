@@ -31,6 +31,7 @@ struct OutcomeTableTests {
                     dailyCap: 600),
                 Permission(instructing: ParticipantID(3), debtors: .one(ParticipantID(1)), maximumAmount: 500),
             ])
+        driver.load(blocks: [BlockRow(number: 0, block: block(1, 77))])
         driver.open(testDay)
         return driver
     }

@@ -1,5 +1,7 @@
 import ClearingModel
+import Ledger
 import TestKit
+import Wire
 
 /// What a random world is made of.
 extension RandomWorld {
@@ -28,6 +30,12 @@ extension RandomWorld {
             dailyCap: random.chance(30) ? 1 + random.below(20_000) : 0,
             reservedCap: random.chance(30) ? random.below(3_000) : nil,
             status: random.chance(80) ? .active : random.pick(PermissionStatus.allCases))
+    }
+
+    mutating func randomBlockRow() -> BlockRow {
+        let scope = accounts.pick(AccountBlock.Scope.allCases)
+        let block = block(Self.id(UInt32(1 + accounts.below(35))).rawValue, 1 + accounts.below(2), scope)
+        return BlockRow(number: Int(accounts.below(12)), block: scope == .lifted ? .blank : block)
     }
 
     mutating func randomRecord() -> Instruction {
@@ -65,7 +73,7 @@ extension RandomWorld {
         if random.chance(1) { record.timeoutOrReason = 5 }
         if random.chance(1) { record.id.instructing = .none }
         record.reference = random.below(2)
-        return record
+        return record.between(accounts.below(3), accounts.below(3))
     }
 
     /// A deposit or a withdrawal, nearly always of a settlement agent.
@@ -96,6 +104,7 @@ extension RandomWorld {
             debtor: debtor, instructing: debtor, day: random.pick(model.openDays + [testDay]),
             sequence: 20_000 + random.below(3_000))
         let refund = Instruction.refund(1 + random.below(4_500), of: original, id: id)
+            .between(accounts.below(3), accounts.below(3))
         return random.chance(30)
             ? refund.withAuthorisation(random.below(2) == 0 ? .debtor : .creditor, timeout: 20) : refund
     }

@@ -115,6 +115,7 @@ struct DirectoryLedgerTests {
             (.merchant(merchant(5, name: "\u{1b}[2J")), .invalidMerchant),
             (.merchant(merchant(5, name: String(repeating: "算", count: 21))), .invalidMerchant),
             (.merchant(merchant(5, of: 9)), .unknownAcquirer),
+            (.block(block(1, 0)), .invalidBlock), (.block(block(9, 1)), .unknownParticipant),
         ]
         for (change, error) in bad {
             let driver = DirectoryDriver()
@@ -135,7 +136,7 @@ struct DirectoryLedgerTests {
             .invalidProfile, .unknownParticipant, .identifierTaken, .tooManyIdentifiers,
         ]
         let rest = Set(DirectoryError.allCases).subtracting(reached).subtracting(ofProfiles)
-        #expect(rest == [.tooManyParticipants, .tooManyPermissions, .tooManyMerchants])
+        #expect(rest == [.tooManyParticipants, .tooManyPermissions, .tooManyMerchants, .tooManyBlocks])
     }
 
     @Test("a command sees its own earlier changes; each change has a version")

@@ -15,5 +15,6 @@ struct OversightCommand: ParsableCommand {
             OversightCheck.self,
             OversightReplay.self,
             OversightScore.self,
+            BlockCommand.self,
         ])
 }

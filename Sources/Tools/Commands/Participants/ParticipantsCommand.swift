@@ -135,6 +135,9 @@ struct ParticipantsList: AsyncParsableCommand {
             let permissions = try await client.permissions()
             return show(tables.permissions(permissions, among: participants), DirectoryFile.csv(permissions))
         }
+        if csv, try await !client.blocks().isEmpty {
+            Terminal.note("blocks are not in this file: 'suanpan oversight block list --csv\(location.workspace.flag)'")
+        }
         show(
             subject == .profiles ? tables.profiles(participants) : tables.participants(participants),
             DirectoryFile.csv(participants, profiles: profiles), inDefault: participants.map(\.isInDefault))

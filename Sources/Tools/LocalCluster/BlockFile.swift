@@ -1,0 +1,63 @@
+import ClearingModel
+import Configuration
+import TLS
+import Text
+
+/// Blocks as CSV: `participant`, `accountToken` or `accountNumber`, and `scope` (by default `both`). Other columns are
+/// ignored, so that a file may have a reason, or the figures of a trace.
+package enum BlockFile {
+    /// - Parameter key: is called only if the file has account numbers.
+    package static func read(path: String, key: () throws -> AccountKey) throws -> [AccountBlock] {
+        try read(try TopologyFile.readBytes(path, what: "file of blocks"), file: path, key: key)
+    }
+
+    package static func read(_ bytes: [UInt8], file: String, key: () throws -> AccountKey) throws -> [AccountBlock] {
+        var errors: [FileError] = []
+        let table = CSVTable(
+            bytes: bytes, known: ["participant", "accountToken", "accountNumber", "scope"], hasComments: true,
+            errors: &errors)
+        let hasNumbers = table.columns["accountNumber"] != nil
+        // A number can look like a token, and a mix-up would block nobody. So no column is called `account`.
+        guard table.columns["participant"] != nil, hasNumbers != (table.columns["accountToken"] != nil) else {
+            let reason = "the first line must name the column participant, and either accountToken or accountNumber"
+            throw DirectoryFile.ImportError(file: file, errors: errors + [FileError(line: 1, reason: reason)])
+        }
+        let key = hasNumbers ? try key() : nil
+        var blocks: [AccountBlock] = []
+        var lines: [String: Int] = [:]
+        for row in table.rows {
+            var reader = RowReader(header: table.columns, fields: row)
+            let block = reader.block(key: key)
+            errors += reader.errors
+            guard let block else { continue }
+            if let earlier = lines.updateValue(row[0].line, forKey: DirectoryFile.key(.block(block))) {
+                errors.append(row[0].error("the same account is already in line \(earlier)"))
+            }
+            blocks.append(block)
+        }
+        guard errors.isEmpty else { throw DirectoryFile.ImportError(file: file, errors: errors) }
+        return blocks
+    }
+
+    /// Tokens are hexadecimal, because a spreadsheet would round a number.
+    package static func csv(_ blocks: [AccountBlock]) -> String {
+        var file = CSVWriter(["participant", "accountToken", "scope"])
+        for one in blocks {
+            file.append(["\(one.participant)", "0x" + one.account.zeroPadded(16, radix: 16), "\(one.scope)"])
+        }
+        return file.text
+    }
+
+    /// Reads a token as the archive has it (signed), as a payment shows it (unsigned), or as 0x and 16 hexadecimal
+    /// digits. `nil` = it is something else, or 0.
+    package static func token(_ text: String) -> UInt64? {
+        // No token is written with a leading zero, but many account numbers are.
+        let token =
+            if text.hasPrefix("0") {
+                text.hasPrefix("0x") && text.count == 18 ? UInt64(text.dropFirst(2), radix: 16) : nil
+            } else {
+                UInt64(text) ?? Int64(text).map { UInt64(bitPattern: $0) }
+            }
+        return token == 0 ? nil : token
+    }
+}

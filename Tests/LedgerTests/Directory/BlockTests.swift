@@ -1,0 +1,133 @@
+import ClearingModel
+import Ledger
+import TestKit
+import Testing
+import Wire
+
+@Suite("Blocks")
+struct BlockTests {
+    private let directory = DirectoryDriver()
+    private let shard = ShardDriver()
+    private let indirect = sponsored(1, by: 1)
+
+    init() {
+        directory.apply([[bank(1), bank(2), bank(3), indirect].map { .participant($0) }])
+        fetch()
+        shard.open(testDay)
+    }
+
+    private func fetch() {
+        while let page = directory.ledger.update(after: shard.ledger.directoryCursor, maxBytes: 60_000) {
+            shard.entry { _ = $0.add(page) }
+        }
+    }
+
+    private func errors(_ blocks: [AccountBlock]) -> [DirectoryError] {
+        directory.apply(blocks.map { DirectoryChange.block($0) }).failures.map(\.error)
+    }
+
+    private func set(_ blocks: AccountBlock...) {
+        #expect(errors(blocks).isEmpty)
+        fetch()
+    }
+
+    /// A payment with a new id.
+    private func next(from debtor: UInt32 = 1, to creditor: UInt32 = 2) -> Instruction {
+        payment(debtor, creditor, 1, sequence: shard.index.rawValue)
+    }
+
+    private func isStopped(_ record: Instruction) -> Bool {
+        let outcome = shard.decide(record).outcome
+        #expect([.accepted, .reserved, .blockedByAuthority].contains(outcome))
+        return outcome == .blockedByAuthority
+    }
+
+    private func listed(pageSize: Int = 4_096) -> [DirectoryChange] {
+        var (items, cursor) = ([DirectoryChange](), UInt64(0))
+        repeat {
+            let page = directory.ledger.list(DirectoryListRequest(.blocks, cursor: cursor, maximumItems: pageSize))
+            (items, cursor) = (items + page.items, page.next)
+        } while cursor != 0
+        return items
+    }
+
+    @Test(arguments: AccountBlock.Scope.allCases)
+    func aBlockStopsItsDirectionsOfOneAccount(scope: AccountBlock.Scope) {
+        set(block(1, 7), block(1, 7, scope))
+        #expect(isStopped(next().between(7, 0)) == [.paying, .both].contains(scope))
+        #expect(isStopped(next(from: 2, to: 1).between(0, 7)) == [.receiving, .both].contains(scope))
+        #expect(!isStopped(next().between(8, 7)) && !isStopped(next(from: 2, to: 1).between(7, 0)))
+        #expect(!isStopped(next(from: indirect.id.rawValue).between(7, 0)))
+    }
+
+    @Test func refundsAndReservedPaymentsPass() {
+        let (stolen, reserved) = (
+            next().between(5, 7), payment(2, 3, 1, sequence: 999).between(7, 0).withAuthorisation()
+        )
+        #expect(!isStopped(stolen) && !isStopped(reserved))
+        set(block(2, 7), block(1, 5))
+        #expect(shard.decide(reserved.accepting).outcome == .accepted)
+        #expect(shard.decide(.refund(1, of: stolen, id: next(from: 2).id)).outcome == .accepted)
+        let money = shard.money(2)
+        #expect(isStopped(next(from: 2, to: 3).between(7, 0).withAuthorisation()) && shard.money(2) == money)
+    }
+
+    @Test func signingsAndBothLegsOfAnExchangeAreStopped() throws {
+        set(block(1, 5, .paying), block(3, 7, .receiving))
+        let signing = Instruction.sign(
+            next().id, paying: 0, currency: 156, to: ParticipantID(2), maximumAmount: 0, validUntil: .none)
+        #expect(isStopped(signing.between(5, 0)))
+        let order = ExchangeOrder(amount: 1, payee: ParticipantID(3), provider: ParticipantID(2))
+        func leg() -> Instruction { .sourceLeg(next().id, paying: 1, currency: 156, to: ParticipantID(2), for: order) }
+        #expect(isStopped(leg().between(0, 7)) && isStopped(leg().between(5, 8)) && !isStopped(leg().between(0, 8)))
+        #expect(isStopped(try #require(leg().between(0, 7).destinationLeg(in: 156))))
+    }
+
+    @Test func aLiftedBlockFreesItsRoom() {
+        let full = UInt64(Limits.maximumBlocks)
+        for first in stride(from: 1, through: full, by: 2_000) {
+            #expect(errors((first..<first + 2_000).map { block(1, $0) }).isEmpty)
+        }
+        #expect(directory.ledger.tableFills.first { $0.table == .blocks }?.ratio == 1)
+        fetch()
+        #expect(errors([block(1, 5, .paying), block(2, 1, .lifted), block(2, 1)]) == [.tooManyBlocks])
+        #expect(errors([block(1, 9, .lifted), block(1, 9, .lifted), block(2, 1), block(2, 2)]) == [.tooManyBlocks])
+        set(block(1, 9, .lifted), block(2, 1))
+        #expect(!isStopped(next().between(9, 0)) && isStopped(next().between(9, 1)))
+        #expect(isStopped(next().between(full, 0)) && listed().count == Limits.maximumBlocks)
+    }
+
+    /// The pages have one row each, so a shard often gets an account's new row before the change of its old one.
+    @Test(arguments: [UInt64(1), 2])
+    func aShardEndsWithTheDirectorysBlocksWhateverItMissed(seed: UInt64) throws {
+        var random = SeededRandom(seed: seed)
+        var wanted: [UInt64: AccountBlock] = [:]
+        let restarted = DirectoryDriver()
+        restarted.apply([[bank(1), bank(2), bank(3), indirect].map { .participant($0) }])
+        for round in 1...400 {
+            let changes = (0...random.below(3)).map { _ in
+                block(1, 1 + random.below(6), random.pick([.lifted, .lifted, .paying, .receiving]))
+            }
+            for change in changes { wanted[change.account] = change.scope == .lifted ? nil : change }
+            for one in [directory, restarted] { one.apply([changes.map { .block($0) }]) }
+            restarted.ledger = try DirectoryLedger(
+                restoring: restarted.ledger.encodeState(), cluster: testCluster,
+                maximumParticipants: Limits.maximumParticipants)
+            #expect(restarted.ledger.stateHash == directory.ledger.stateHash)
+            #expect(Set(listed(pageSize: 2)) == Set(wanted.values.map { .block($0) }))
+            if let page = restarted.ledger.update(after: shard.ledger.directoryCursor, maxBytes: 1) {
+                shard.entry { _ = $0.add(page) }
+            }
+            let whole = shard.ledger.encodeWhole()
+            shard.ledger = try ShardLedger(
+                restoring: whole.state, deltas: whole.index, shard: ShardID(1), cluster: testCluster,
+                slots: shard.ledger.slots, shardCount: 1)
+            guard round % 20 == 0 else { continue }
+            fetch()
+            for account in UInt64(1)...6 {
+                #expect(isStopped(next().between(account, 0)) == (wanted[account]?.scope == .paying))
+                #expect(isStopped(next(from: 2, to: 1).between(0, account)) == (wanted[account]?.scope == .receiving))
+            }
+        }
+    }
+}
