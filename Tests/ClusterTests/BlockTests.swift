@@ -36,7 +36,7 @@ extension RealProcesses {
         try cluster.expectValidAudit()
 
         // The replica of the directory that is left has missed two changes, which some shards still have.
-        let replicas = try #require(try cluster.status().groups.first { $0.id == 0 }).replicas
+        let replicas = try cluster.status().directory.replicas
         try cluster.mustRun(["cluster", "kill", "\(replicas[0])"])
         try block("import", file)
         try block("add", "21", "--token", "5")
@@ -48,7 +48,8 @@ extension RealProcesses {
         #expect(recovered.out.contains("import participants, permissions and blocks again"), "\(recovered)")
         #expect(try block("list") == "no account is blocked\n")
         try block("add", "21", "--account", "555", "--scope", "receiving")
-        let versions = try cluster.status().groups.map(\.directoryVersion)
+        let status = try cluster.status()
+        let versions = (status.shards + [status.directory]).map(\.directoryVersion)
         #expect(Set(versions).count == 1, "no shard is ahead of the directory: \(versions)")
         #expect(try pay(from: "7") == stopped)
     }

@@ -59,6 +59,7 @@ struct ClusterStatus: Decodable {
 
     var nodes: [Node]
     var shards: [Shard]
+    var directory: Shard
     var banks: Banks?
     var gateways: [Gateway]?
     var cpuLimit: CPULimit?

@@ -51,11 +51,14 @@ package enum Program {
 
     private static func end(_ code: Int32) -> Never { exit(Terminal.exitCode(code)) }
 
-    /// No command takes a negative number. The argument parser would take one for a flag, and miss the value.
+    /// Only a token may be negative. The argument parser would take a negative number for a flag, and miss the value.
     private static func refuseNegativeNumbers(_ arguments: [String]) throws(FlagError) {
         // The shell's request for completions has the words of the user after '--'.
         let words = arguments.prefix { $0 != "--" }
-        let number = words.firstIndex { $0.first == "-" && $0.dropFirst().first?.isNumber == true }
+        let number = words.indices.first {
+            words[$0].first == "-" && words[$0].dropFirst().first?.isNumber == true
+                && ($0 == 0 || words[$0 - 1] != "--token")
+        }
         guard let number else { return }
         let flag = number > 0 && words[number - 1].hasPrefix("--") ? "\(words[number - 1]) " : ""
         throw FlagError("\(flag)\(words[number]): give a positive number")
