@@ -116,12 +116,17 @@ package final class Exporter: Sendable {
     private func check(until goal: Goal?) async throws {
         var (last, end): (UInt32?, FeedCursor?)
         if case .window(let window) = goal { last = window.rawValue }
-        if case .present = goal { (last, end) = (try await client.windows().open.rawValue - 1, try await logEnds()) }
+        var needsEnd = goal != nil && last == nil
+        var failures = 0
         // The reports are fetched early, because the cluster may forget them before the feed has caught up.
         var closed: [(reports: [[SettlementRow]?], end: FeedCursor)] = []
-        var (problem, hint) = (String?.none, Optional(ContinuousClock.now + .seconds(10)))
+        var hint = Optional(ContinuousClock.now + .seconds(10))
         while writer.checked < last ?? .max || end.map({ !covers(writer.cursor, $0) }) ?? false {
             do {
+                if needsEnd {
+                    (last, end) = (try await client.windows().open.rawValue - 1, try await logEnds())
+                    needsEnd = false
+                }
                 let known = writer.checked + UInt32(closed.reduce(0) { $0 + $1.reports.count })
                 let reports = try await reports(after: known, through: last ?? .max)
                 if !reports.isEmpty { closed.append((reports, try await logEnds())) }
@@ -133,16 +138,19 @@ package final class Exporter: Sendable {
                     reportGaps()
                     for (window, outcomes) in complete { emit(.complete(window: window, outcomes: outcomes)) }
                 }
-                problem = nil
+                failures = 0
                 if let last, known < last, reports.isEmpty, hint.map({ $0 < .now }) == true {
                     emit(.waiting("window \(known + 1) is not closed: see 'suanpan window'"))
                     hint = nil
                 }
-            } catch let error as ClientError where end == nil {
+            } catch let error as ClientError {
                 try Task.checkCancellation()
                 if case .misconfigured = error { throw error }
-                if problem != "\(error)" { emit(.waiting("\(error)")) }
-                problem = "\(error)"
+                failures += 1
+                // Somebody waits for an export with a goal, so it must end if the cluster is down.
+                if goal != nil, failures == 3 { throw error }
+                // One failure is usual: after a change of leader, the client reports a probe's refusal as unknown.
+                if failures == 2 { emit(.waiting("\(error)")) }
             }
             try await Task.sleep(for: .milliseconds(250))
         }
