@@ -73,7 +73,8 @@ struct StatementCommand: AsyncParsableCommand {
         commandName: "statement", abstract: "Write a participant's statement of a closed window, as CSV.",
         discussion: """
             A line has id, type, amount, currency, counterparty, the record's reference, time (UTC) and window. \
-            Deposits and withdrawals are in no window. A window that the cluster no longer keeps is read from the archive.
+            Deposits and withdrawals are in no window. A window that the cluster no longer keeps is read from the \
+            archive.
 
             \(WindowCommand.examples("statement 17 --window 1"))
             """)
