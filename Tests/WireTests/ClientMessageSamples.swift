@@ -102,9 +102,7 @@ enum Samples {
 
     static var all: [any ClientMessage] {
         let orders = CalendarOverrides(heldFrom: BusinessDay(20_000), openedThrough: BusinessDay(20_002))
-        let block = AccountBlock(participant: bank.id, account: .max - 1, scope: .receiving)
-        let changes: [DirectoryChange] =
-            [.participant(bank), .calendar(orders), .block(block)] + permissions.map { .permission($0) }
+        let changes = [DirectoryChange.participant(bank)] + permissions.map { .permission($0) } + [.calendar(orders)]
         return [
             hello, Hello(cluster: topology.cluster, side: .client, name: ""), refusal, Refusal(.overloaded),
             Refusal(.notLeader, inDoubt: true, shard: ShardID(3)),

@@ -1,3 +1,4 @@
+import ClearingModel
 import Testing
 import Wire
 
@@ -20,5 +21,16 @@ struct GoldenBytesTests {
         for (message, checksum) in zip(messages, Self.checksums) {
             #expect(Slab(ClientMessageTests.body(message)).checksum == checksum, "\(message)")
         }
+    }
+
+    @Test("a block has tag 7 and 13 bytes")
+    func block() throws {
+        let change = DirectoryChange.block(
+            AccountBlock(participant: ParticipantID(104), account: 258, scope: .receiving))
+        var writer = WireWriter()
+        change.encode(into: &writer)
+        #expect(writer.bytes == [7, 104, 0, 0, 0, 2, 1, 0, 0, 0, 0, 0, 0, 2])
+        #expect(try DirectoryChange.decode(writer.bytes) == change)
+        #expect(throws: WireError.self) { try DirectoryChange.decode(Array(writer.bytes.dropLast()) + [4]) }
     }
 }
