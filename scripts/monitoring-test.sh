@@ -136,6 +136,8 @@ kill -HUP "$prometheus"
 await_alerts SettlementBacklog SettlementStalled TableFull CertificateExpiring ClockSkew FaultActive VersionMismatch
 await_alerts DiskFull DiskFillingUp ReplicaNotVoting GatewayCertificateExpiring
 await_alerts CardBooksDiffer
+rm "$SUANPAN_DIR/gateway/exchanges.sqlite"
+await_alerts ProviderDown
 # Two of three cities.
 "$suanpan" cluster kill 1,2,3,4 >/dev/null
 await_alerts NoLeader NodeDown GatewayCheckFailing GatewayBehind

@@ -42,6 +42,8 @@ tests:
       - {series: 'suanpan_gateway_inbox_lag_seconds{gateway="2"}', values: 11+0x250}
       - {series: 'suanpan_card_signed_on{gateway="card-link"}', values: 0+0x250}
       - {series: 'suanpan_card_oldest_row_seconds{gateway="card-link"}', values: 16+15x250}
+      - {series: 'suanpan_gateway_provider_running{gateway="2"}', values: 0+0x250}
+      - {series: 'suanpan_gateway_provider_unresolved_seconds{gateway="2"}', values: 301+15x250}
       - {series: 'suanpan_gateway_limit_fill_ratio{gateway="2", limit="requests"}', values: 0.81+0x250}
       - {series: 'suanpan_gateway_certificate_expiry_seconds{gateway="2"}', values: 2591999+0x250}
     promql_expr_test:
@@ -61,6 +63,7 @@ tests:
           - {labels: '{alertname="SuanpanClockAheadOfLog"}', value: 1}
           - {labels: '{alertname="SuanpanLedgerTimeAhead"}', value: 1}
           - {labels: '{alertname="SuanpanGatewayCertificateExpiring"}', value: 1}
+          - {labels: '{alertname="SuanpanExchangeUnresolved"}', value: 1}
       - expr: *new
         eval_time: 2m
         exp_samples:
@@ -79,6 +82,7 @@ tests:
           - {labels: '{alertname="SuanpanGatewayBehind"}', value: 1}
           - {labels: '{alertname="SuanpanCardIssuerDown"}', value: 1}
           - {labels: '{alertname="SuanpanGatewayLimitFull"}', value: 1}
+          - {labels: '{alertname="SuanpanProviderDown"}', value: 1}
       - expr: *new
         eval_time: 6m
         exp_samples:
@@ -113,6 +117,10 @@ tests:
       - {series: 'suanpan_gateway_inbox_lag_seconds{gateway="2"}', values: 10+0x480}
       - {series: 'suanpan_card_signed_on{gateway="card-link"}', values: 1+0x40 0 0 0 1+0x440}
       - {series: 'suanpan_card_oldest_row_seconds{gateway="card-link"}', values: 15+0x480}
+      # Gateway 2 takes the FX provider over.
+      - {series: 'suanpan_gateway_provider_running{gateway="1"}', values: 1+0x40 0+0x440}
+      - {series: 'suanpan_gateway_provider_running{gateway="2"}', values: 0+0x42 1+0x440}
+      - {series: 'suanpan_gateway_provider_unresolved_seconds{gateway="2"}', values: 0+15x20 0+0x460}
       - {series: 'suanpan_gateway_limit_fill_ratio{gateway="2", limit="requests"}', values: 0.8+0x480}
       - {series: 'suanpan_gateway_certificate_expiry_seconds{gateway="2"}', values: 2600000+0x480}
       # Node 2 takes over from node 1.

@@ -114,7 +114,7 @@ private struct ExampleShell {
         if words.first == "node" { return "leader" }
         let isEndless =
             words.starts(with: ["payment", "subscribe"]) || words.contains("--follow") || words.contains("--watch")
-            || words.starts(with: ["simulate", "fx-provider"]) || words.starts(with: ["simulate", "bank"])
+            || words.starts(with: ["simulate", "bank"])
         return isEndless && !words.contains("--for") ? "\n" : nil
     }
 

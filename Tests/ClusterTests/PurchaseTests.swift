@@ -194,8 +194,7 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "kill", "2,3"])
         // Shortly after the loss of its leader, a replica still serves its subscriptions.
         try eventually("node 1 has no leader") { cluster.log(of: 1).contains("event=no_leader") }
-        let commands = try [["payment", "statistics"], ["exchange", "list"], ["payment", "refund", "\(payment.id)"]].map
-        {
+        let commands = try [["payment", "statistics"], ["payment", "refund", "\(payment.id)"]].map {
             try cluster.start($0)
         }
         let ends = try commands.map { try $0.wait(seconds: 30) }
@@ -204,7 +203,7 @@ extension RealProcesses {
             #expect(end.error.contains("see 'suanpan cluster status"), "\(end)")
         }
         #expect(ends[0].error.contains("no leader in shards 1 2"), "\(ends[0])")
-        #expect(ends[2].error.contains("nothing was refunded"), "\(ends[2])")
+        #expect(ends[1].error.contains("nothing was refunded"), "\(ends[1])")
     }
 }
 

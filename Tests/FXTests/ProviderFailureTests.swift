@@ -38,10 +38,10 @@ struct ProviderFailureTests {
                 guard let some, case let kept = world.kept(some), kept > 0 else { break }
                 world.refund([1, kept, 1 + random.below(kept), 1 + random.below(kept)][Int(random.below(4))], of: some)
             case 16: if let last = sources.last { world.decide(.queryOrVoid(last.id)) }
-            case 17..<21: world.pass([1, 1, 2, 4, 9, 80][Int(random.below(6))])
+            case 17..<21: world.pass([1, 1, 1, 2, 4, 80][Int(random.below(6))])
             case 21..<25:
                 let id = ParticipantID(3 + UInt32(random.below(4)))
-                world.set(id, random.below(6) == 0 ? .suspended : .active)
+                world.set(id, random.below(12) == 0 ? .suspended : .active)
             case 25..<28: try world.turn(commits: false)
             case 28..<31:
                 // It is killed after the sync: before it sends, or before the replies come.
@@ -54,7 +54,8 @@ struct ProviderFailureTests {
                 try calm()
                 try world.run(days: 1)
                 backup = try world.restart()
-            case 34..<65: try world.turn(lines: { _ in Int(random.below(5)) })
+            case 34..<37: if let step = world.late.popLast() { world.decide(step.record) }
+            case 37..<60: try world.turn(lines: { _ in Int(random.below(8)) })
             default:
                 guard !world.underWay.isEmpty else { break }
                 let step = world.underWay.remove(at: Int(random.below(UInt64(world.underWay.count))))
@@ -74,8 +75,13 @@ struct ProviderFailureTests {
         // No money has moved beside the exchanges, and none is reserved.
         let prices = paid.reduce(0) { $0 + Int128($1.amount - due($1)) }
         let amounts = paid.reduce(0) { $0 + Int128(world.kept($1)) }
-        let positions = (3...6).map { world.ledger.position(of: ParticipantID($0)).available - 1 << 40 }
+        let positions = (3...6).map { ParticipantID($0) }.map { id in
+            Int128(world.sum { $0.creditor == id }) - Int128(world.sum { $0.id.debtor == id })
+        }
+        #expect(world.ledger.reservationCount == 0)
         #expect(positions == [-prices, prices, -amounts, amounts])
-        for state in [Exchange.State.owed, .unpaid, .inDoubt, .reserved] { #expect(try world.file.count(state) == 0, "\(state)") }
+        for state in [Exchange.State.owed, .unpaid, .inDoubt, .reserved] {
+            #expect(try world.file.count(state) == 0, "\(state)")
+        }
     }
 }

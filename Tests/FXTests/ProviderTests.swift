@@ -109,8 +109,11 @@ struct ProviderTests {
                 return TransactionID(debtor: World.wallet, instructing: World.wallet, dayAndSequence: word)
             }.first { $0.day == id.day && $0 != id && !$0.isNote }
         }
-        var first = try paid()
-        while twin(of: first.id) == nil { first = try paid() }
+        let ids = (0..<8 as Range<UInt64>).map {
+            TransactionID(debtor: World.wallet, instructing: World.wallet, day: world.today, sequence: $0 << 44)
+        }
+        let first = try world.order(7_750, id: #require(ids.first { twin(of: $0) != nil }))
+        try world.run()
         let id = twin(of: first.id)
         let second = try world.order(15_500, id: id)
         try world.run()
@@ -222,7 +225,8 @@ struct ProviderTests {
     @Test func onlyThePayeesRefundsCount() throws {
         let source = try paid()
         world.set(ParticipantID(7), .active)
-        let refund = Instruction.refund(7_750, of: source.destinationLeg(in: 156)!, id: world.newID(of: ParticipantID(7)))
+        let refund = Instruction.refund(
+            7_750, of: source.destinationLeg(in: 156)!, id: world.newID(of: ParticipantID(7)))
         world.decide(refund)
         try world.run()
         #expect(try world.outcome(of: refund.id) == .accepted && state(source) == .done && world.repaid(source) == 0)
@@ -232,7 +236,8 @@ struct ProviderTests {
         let source = try paid()
         world.decide(.refund(400, of: source, id: world.newID(of: World.receiver)))
         try world.run()
-        #expect(try world.file.exchange(source.id)?.debt.map { "\($0)" } == "participant 3 owes EUR 4.00 to participant 4")
+        #expect(
+            try world.file.exchange(source.id)?.debt.map { "\($0)" } == "participant 3 owes EUR 4.00 to participant 4")
         world.refund(3_875, of: source)
         try world.run()
         #expect(try world.repaid(source) == 500 && state(source) == .done)

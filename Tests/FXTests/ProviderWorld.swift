@@ -17,6 +17,7 @@ final class ProviderWorld {
         ParticipantID(3), ParticipantID(4), ParticipantID(5), ParticipantID(6)
     )
     struct Crash: Error {}
+    struct Restless: Error {}
 
     let from, to: UInt16
     let ledger: ShardLedger
@@ -28,6 +29,8 @@ final class ProviderWorld {
     /// What the provider has sent, and what it has not booked yet.
     var underWay: [ExchangeBook.Step] = []
     var replies: [(ExchangeBook.Step, RecordResult)] = []
+    /// What a killed provider has sent. Nobody gets the replies.
+    var late: [ExchangeBook.Step] = []
     /// All that the provider has ever sent.
     private(set) var sent: [Instruction] = []
 
@@ -69,7 +72,7 @@ final class ProviderWorld {
         var decisions: [Decision] = []
         fill(&builder)
         index = index.next
-        ledger.apply(entries.seal(&builder, wall: now, flush: false), index: index, term: Term(1), decisions: &decisions)
+        ledger.apply(entries.seal(&builder, wall: now, flush: true), index: index, term: Term(1), decisions: &decisions)
         return decisions
     }
 
@@ -87,7 +90,15 @@ final class ProviderWorld {
     func pass(_ seconds: UInt64) {
         now = WallTime(rawValue: now.rawValue + seconds * 1_000_000)
         for end in ledger.overdue(at: now, atMost: 1_000) { decide(end) }
-        for marker in ledger.dueMarkers(at: now) { entry { _ = $0.add(marker) } }
+        for marker in ledger.dueMarkers(at: now) {
+            // A shard forgets only days whose windows are settled.
+            let open = entries.windows.open
+            for settled in [entries.windows.settled, open] {
+                entries.windows.raise(to: WindowState(open: WindowID(open.rawValue + 1), settled: settled))
+                entry { _ in }
+            }
+            entry { _ = $0.add(marker) }
+        }
     }
 
     /// Replies as a leader does.
@@ -103,7 +114,8 @@ final class ProviderWorld {
         guard decision.outcome?.isKept == true else { return .decided(decision) }
         decided[record.id] = FeedLine(decision, record)
         // Only the sender is notified of its `queryOrVoid`, and of a rejection without a reservation.
-        let isOpenToCreditor = decision.outcome == .accepted || decision.outcome == .reserved || record.act?.isEnd == true
+        let isOpenToCreditor =
+            decision.outcome == .accepted || decision.outcome == .reserved || record.act?.isEnd == true
         let parties = [record.id.debtor] + (isOpenToCreditor ? [record.creditor] : [])
         if parties.contains(Self.receiver) || parties.contains(Self.payer) {
             feeds[record.id.debtor, default: []].append(FeedLine(decision, record))
@@ -124,7 +136,8 @@ final class ProviderWorld {
     @discardableResult
     func order(_ amount: UInt64, price: UInt64? = nil, id: TransactionID? = nil) throws -> Instruction {
         let source = try Instruction.sourceLeg(
-            id ?? newID(of: Self.wallet), paying: price ?? rates.quote(amount: amount, from: from, to: to, at: now).price,
+            id ?? newID(of: Self.wallet),
+            paying: price ?? rates.quote(amount: amount, from: from, to: to, at: now).price,
             currency: from, to: Self.receiver,
             for: ExchangeOrder(amount: amount, payee: Self.acquirer, provider: Self.payer), timeout: .seconds(10))
         decide(source)
@@ -147,8 +160,10 @@ final class ProviderWorld {
         return sum { $0.sourceLegID == source.id } - sum { $0.refund?.original == id && $0.id.debtor == Self.acquirer }
     }
 
-    private func sum(where counts: (Instruction) -> Bool) -> UInt64 {
-        decided.values.reduce(0) { $0 + ($1.decision.outcome == .accepted && counts($1.payment) ? $1.payment.amount : 0) }
+    func sum(where counts: (Instruction) -> Bool) -> UInt64 {
+        decided.values.reduce(0) {
+            $0 + ($1.decision.outcome == .accepted && counts($1.payment) ? $1.payment.amount : 0)
+        }
     }
 
     // MARK: - The provider
@@ -190,13 +205,18 @@ final class ProviderWorld {
 
     /// All that the provider has sent arrives.
     func deliver() {
+        for step in late { decide(step.record) }
         replies += underWay.map { ($0, decide($0.record)) }
-        underWay = []
+        (underWay, late) = ([], [])
     }
 
     /// The provider runs without failures until it waits.
     func run() throws {
-        repeat { deliver() } while try turn()
+        for _ in 0..<1_000 {
+            deliver()
+            if try !turn() { return }
+        }
+        throw Restless()
     }
 
     /// The provider runs all the time, and a day is not forgotten within a step.
@@ -221,7 +241,7 @@ final class ProviderWorld {
         file = try ExchangeFile(path: other)
         let content = try Data(contentsOf: url)
         try backup?.write(to: url)
-        (file, replies) = (try ExchangeFile(path: path), [])
+        (file, replies, late, underWay) = (try ExchangeFile(path: path), [], late + underWay, [])
         return content
     }
 }

@@ -273,6 +273,24 @@ groups:
           summary: "The events of gateway {{ $labels.gateway }} are {{ $value | humanizeDuration }} behind."
           remedy: "Check that all shards have leaders, and that the gateway's disk has room."
           runbook: "docs/operating/runbook.md#a-gateway-fails"
+      # no gateway runs the FX provider
+      - alert: SuanpanProviderDown
+        expr: "max by (cluster) (suanpan_gateway_provider_running) == 0"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No gateway runs the FX provider. Nobody can pay from abroad, and refunds wait."
+          remedy: "Read why in the log of its gateway, at the event gateway_provider_failed."
+          runbook: "docs/operating/runbook.md#the-fx-provider"
+      # an exchange is owed, unpaid or in doubt for over 5 minutes
+      - alert: SuanpanExchangeUnresolved
+        expr: "suanpan_gateway_provider_unresolved_seconds > 300"
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "An exchange has been owed, unpaid or in doubt for {{ $value | humanizeDuration }}."
+          remedy: "See why, on the machine of gateway {{ $labels.gateway }}: suanpan exchange list<%dir%>"
+          runbook: "docs/operating/runbook.md#the-fx-provider"
       # a limit of a gateway is over 80% used
       - alert: SuanpanGatewayLimitFull
         expr: "suanpan_gateway_limit_fill_ratio > 0.8"

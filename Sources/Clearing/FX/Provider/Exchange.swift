@@ -141,7 +141,8 @@ package struct Exchange: Sendable {
     }
 
     /// - Parameter cause: the payee's refund, or the destination leg that has failed.
-    private mutating func repay(because cause: TransactionID, delivered: UInt64, from day: BusinessDay) -> Instruction? {
+    private mutating func repay(because cause: TransactionID, delivered: UInt64, from day: BusinessDay) -> Instruction?
+    {
         // It may still be accepted, so no other one is sent.
         if let repayment, repayment.rejection == nil { return repayment.record }
         guard let source = sourceLeg?.payment, let debt = debt(delivered: delivered), debt.debtor == source.creditor
@@ -167,7 +168,10 @@ struct Repayment: Sendable {
 }
 
 extension Repayment {
-    fileprivate init(_ amount: UInt64, of source: Instruction, because cause: TransactionID, from day: BusinessDay, after last: Repayment?) {
+    fileprivate init(
+        _ amount: UInt64, of source: Instruction, because cause: TransactionID, from day: BusinessDay,
+        after last: Repayment?
+    ) {
         let last = last?.cause == cause ? last : nil
         (self.cause, attempt, nextDay) = (cause, last.map { $0.attempt + 1 } ?? 0, last?.nextDay ?? max(cause.day, day))
         let mixed = [cause.parties, cause.dayAndSequence, attempt].reduce(0 as UInt64) { sum, word in
@@ -177,11 +181,12 @@ extension Repayment {
         let provider = source.creditor
         let id = TransactionID(debtor: provider, instructing: provider, day: nextDay, sequence: mixed >> 17)
         let refund = Instruction.refund(amount, of: source, id: id)
-        guard last?.rejection == .notRefundable || last?.record.kind == .payout else {
+        guard last?.rejection == .notRefundable else {
             record = refund
             return
         }
-        // The source leg is 30 days old, or the shard tracks too many refunds.
+        // The source leg is 30 days old, or the shard tracks too many refunds. If the payout fails, a refund comes
+        // again: a block stops only the payout.
         var payout = Instruction(
             id: id, kind: .payout, amount: amount, currency: source.currency, creditor: refund.creditor)
         payout.creditorAccount = refund.creditorAccount

@@ -114,7 +114,8 @@ package struct ExchangeBook {
         try flag(TransactionID(debtor: provider, instructing: .none, day: day, sequence: 0), .missedEvents)
     }
 
-    private func receive(_ line: FeedLine, as key: WritableKeyPath<Exchange, Exchange.Leg?>, of known: Exchange) throws {
+    private func receive(_ line: FeedLine, as key: WritableKeyPath<Exchange, Exchange.Leg?>, of known: Exchange) throws
+    {
         var exchange = known
         var leg = exchange[keyPath: key] ?? Exchange.Leg(payment: line.payment.with(.payment))
         // A final outcome never changes.
@@ -145,7 +146,8 @@ package struct ExchangeBook {
             exchange.repayment?.rejection = outcome
             if outcome == .dayClosed { exchange.repayment?.nextDay = step.record.id.day.next }
             // Only after these two can the next try succeed at once.
-            guard outcome == .dayClosed || outcome == .notRefundable else { return try store.save(exchange) }
+            if outcome == .dayClosed || outcome == .notRefundable { exchange.due = now }
+            return try store.save(exchange)
         } else if exchange.sourceLeg?.outcome == .reserved {
             // A payer can choose its id so that two exchanges have the same destination leg.
             exchange.declineReason = .debitDeclined
@@ -226,11 +228,14 @@ package struct ExchangeBook {
 
     /// An exchange that needs attention, and of which no record may still be accepted. `nil` = it needs none.
     private func stopped(_ id: TransactionID) throws -> Exchange? {
-        guard let exchange = try store.exchange(id) else { throw Refusal(description: "the provider has no exchange \(id)") }
+        guard let exchange = try store.exchange(id) else {
+            throw Refusal(description: "the provider has no exchange \(id)")
+        }
         guard exchange.state.needsAttention else { return nil }
         let leg = exchange.destinationLeg
         let isDelivering = leg?.outcome == .reserved || leg?.outcome == nil && exchange.declineReason == nil
-        guard exchange.blocker != nil || !isDelivering && (exchange.repayment == nil || exchange.rejection != nil) else {
+        guard exchange.blocker != nil || !isDelivering && (exchange.repayment == nil || exchange.rejection != nil)
+        else {
             throw Refusal(description: "a payment of exchange \(id) may still be accepted: let the provider end it")
         }
         return exchange
