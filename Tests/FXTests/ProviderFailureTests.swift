@@ -70,7 +70,9 @@ struct ProviderFailureTests {
 
         let paid = sources.filter { world.outcome(of: $0.id) == .accepted }
         #expect(paid.count > 3 && paid.contains { world.repaid($0) > 0 })
-        for source in paid { #expect(world.repaid(source) == due(source), "\(source.id)") }
+        for source in paid {
+            #expect(world.repaid(source) == due(source), "\(String(describing: try? world.file.exchange(source.id)))")
+        }
         #expect(!wrong.contains { world.outcome(of: $0.id) == .accepted || world.kept($0) > 0 })
         // No money has moved beside the exchanges, and none is reserved.
         let prices = paid.reduce(0) { $0 + Int128($1.amount - due($1)) }

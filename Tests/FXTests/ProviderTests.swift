@@ -102,17 +102,16 @@ struct ProviderTests {
         // A payer can invert the multiplication that mixes the id.
         let factor: UInt64 = 0x9E37_79B9_7F4A_7C15
         let inverse = (0..<6).reduce(factor) { x, _ in x &* (2 &- factor &* x) }
-        func twin(of id: TransactionID) -> TransactionID? {
-            let sequence = id.destinationLeg(by: World.payer).sequence
-            return (0..<1 << 17 as Range<UInt64>).lazy.map { low in
-                let word = ((sequence << 17 | low) &* inverse) ^ (id.parties &* factor)
-                return TransactionID(debtor: World.wallet, instructing: World.wallet, dayAndSequence: word)
-            }.first { $0.day == id.day && $0 != id && !$0.isNote }
+        func twin(of id: TransactionID) -> TransactionID {
+            let mixed = (((id.parties &* factor) ^ id.dayAndSequence) &* factor) ^ 1 << 16
+            let word = (mixed &* inverse) ^ (id.parties &* factor)
+            return TransactionID(debtor: World.wallet, instructing: World.wallet, dayAndSequence: word)
         }
-        let ids = (0..<8 as Range<UInt64>).map {
-            TransactionID(debtor: World.wallet, instructing: World.wallet, day: world.today, sequence: $0 << 44)
+        let ids = (0..<128 as Range<UInt64>).map {
+            TransactionID(debtor: World.wallet, instructing: World.wallet, day: world.today, sequence: $0 << 40)
         }
-        let first = try world.order(7_750, id: #require(ids.first { twin(of: $0) != nil }))
+        let chosen = try #require(ids.first { !twin(of: $0).isNote })
+        let first = try world.order(7_750, id: chosen)
         try world.run()
         let id = twin(of: first.id)
         let second = try world.order(15_500, id: id)
@@ -140,7 +139,9 @@ struct ProviderTests {
         try world.run(days: 1)
         #expect(try world.repaid(source) == 1_000 && world.sent.last?.kind == .payout && state(source) == .failed)
         try world.run(days: 6)
-        #expect(try state(source) == nil && world.file.refunds(of: source.id).isEmpty)
+        #expect(try state(source) == nil)
+        try world.run(days: 31)
+        #expect(try world.file.refunds(of: source.id).isEmpty)
     }
 
     @Test func aSuspendedPayerGetsItsRefundsLater() throws {

@@ -106,8 +106,9 @@ final class ProviderWorld {
     func decide(_ record: Instruction) -> RecordResult {
         precondition(record.error == nil, "\(record)")
         let decision = entry { $0.append(record) }[0]
-        if decision.status == .expired { return .expired }
-        if decision.status == .needsDuplicateCheck, let first = decided[record.id] {
+        if ledger.isExpired(record.id.day) { return .expired }
+        if decision.status == .needsDuplicateCheck, var first = decided[record.id] {
+            first.decision.statusCode = SubmitStatus.duplicate.rawValue
             let isSame = ShardLedger.compare(new: record, stored: first.payment) == .duplicate
             return isSame ? .decided(first.decision) : .conflict(first.decision)
         }

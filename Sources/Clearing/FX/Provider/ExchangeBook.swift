@@ -98,7 +98,7 @@ package struct ExchangeBook {
         case .decided(let decision) where record.repaid == nil || decision.outcome == .accepted,
             .conflict(let decision) where isResponse:
             try receive(FeedLine(decision, record))
-        case .decided(let decision): try fail(step, decision.outcome)
+        case .decided(let decision): try fail(step, decision.outcome, isNews: decision.status == .decided)
         case .conflict(let decision): try fail(step, decision.outcome == .reserved ? .accepted : decision.outcome)
         case .refused(.chooseAnotherSequence): try fail(step, .voided)
         case .expired:
@@ -139,14 +139,16 @@ package struct ExchangeBook {
 
     /// The step's record will never be accepted.
     ///
-    /// - Parameter outcome: that of its id. If that is `accepted`, another record has the id.
-    private func fail(_ step: Step, _ outcome: Outcome?) throws {
+    /// - Parameters:
+    ///   - outcome: that of its id. If that is `accepted`, another record has the id.
+    ///   - isNews: `false` if the id was decided before. A provider with an older file goes through all its old tries.
+    private func fail(_ step: Step, _ outcome: Outcome?, isNews: Bool = false) throws {
         guard let outcome, outcome != .dayNotOpen, var exchange = try waiting(for: step) else { return }
         if step.record.repaid != nil, outcome != .accepted {
             exchange.repayment?.rejection = outcome
             if outcome == .dayClosed { exchange.repayment?.nextDay = step.record.id.day.next }
-            // Only after these two can the next try succeed at once.
-            if outcome == .dayClosed || outcome == .notRefundable { exchange.due = now }
+            // After any other rejection, the next try would fail too.
+            if !isNews || outcome == .dayClosed || outcome == .notRefundable { exchange.due = now }
             return try store.save(exchange)
         } else if exchange.sourceLeg?.outcome == .reserved {
             // A payer can choose its id so that two exchanges have the same destination leg.
