@@ -54,7 +54,8 @@ extension RealProcesses {
         for number in 1...2 {
             try eventually("the error") { cluster.text("logs/gateway-\(number).log").contains("sqlite is missing") }
         }
-        let alone = try cluster.run("exchange", "pay", "--creditor", "2", "--amount", "7.75", "--response-timeout", "1s")
+        let alone = try cluster.run(
+            "exchange", "pay", "--creditor", "2", "--amount", "7.75", "--response-timeout", "1s")
         #expect(alone.code == 1 && alone.out.contains("creditorTimeout"), "\(alone)")
         #expect(try cluster.run("exchange", "list").error.contains("is no cache"))
 
@@ -77,7 +78,8 @@ extension LocalCluster {
     /// CNY 77.50 cost EUR 10.00.
     fileprivate func startExchange(_ options: String...) throws -> Child {
         try start(
-            ["exchange", "pay", "--creditor", "2", "--amount", "77.50", "--response-timeout", "30s", "--json"] + options)
+            ["exchange", "pay", "--creditor", "2", "--amount", "77.50", "--response-timeout", "30s", "--json"] + options
+        )
     }
 
     /// Waits until exactly one gateway runs the provider.

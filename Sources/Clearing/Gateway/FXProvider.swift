@@ -60,7 +60,9 @@ final class FXProvider: Sendable {
 
     /// `nil` = another gateway runs the provider.
     private init?(_ gateway: Gateway, _ settings: ExchangeSettings) async throws {
-        let claimed = try await NIOThreadPool.singleton.runIfActive { try ExchangeFile.claim(settings.file).map(Worker.init) }
+        let claimed = try await NIOThreadPool.singleton.runIfActive {
+            try ExchangeFile.claim(settings.file).map(Worker.init)
+        }
         guard let claimed else { return nil }
         var currencies: [ParticipantID: UInt16] = [:]
         for id in settings.participants {
@@ -85,7 +87,8 @@ final class FXProvider: Sendable {
                 let savesCursors = savedAt.duration(to: .now) >= .seconds(10)
                 if savesCursors { savedAt = .now }
                 let steps = try await commit(savesCursors: savesCursors)
-                for (sender, steps) in Dictionary(grouping: steps, by: { $0.record.authoriser ?? $0.record.id.debtor }) {
+                for (sender, steps) in Dictionary(grouping: steps, by: { $0.record.authoriser ?? $0.record.id.debtor })
+                {
                     group.addTask { await self.send(steps, as: sender) }
                 }
                 guard isLook else { continue }
@@ -99,7 +102,8 @@ final class FXProvider: Sendable {
     private func follow(_ participant: ParticipantID) async throws {
         guard let client = gateway.members[participant]?.client else { throw CancellationError() }
         let stored = try await worker.run { try $0.cursor(of: participant) }.flatMap(FeedCursor.init)
-        for try await batch in client.events(of: participant, filter: .all, from: stored ?? .start(of: client.topology)) {
+        for try await batch in client.events(of: participant, filter: .all, from: stored ?? .start(of: client.topology))
+        {
             input.withLock {
                 $0.lines += batch.events
                 $0.cursors[participant] = batch.cursor

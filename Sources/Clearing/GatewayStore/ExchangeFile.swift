@@ -108,7 +108,8 @@ package final class ExchangeFile: ExchangeStore {
 
     package func add(_ refund: Instruction, of payment: TransactionID) throws -> Bool {
         try !database.run(
-            "INSERT OR IGNORE INTO refunds VALUES (NULL, $1, $2, $3, $4) RETURNING position", refund.id.key, payment.key,
+            "INSERT OR IGNORE INTO refunds VALUES (NULL, $1, $2, $3, $4) RETURNING position", refund.id.key,
+            payment.key,
             Value(refund.id.day.rawValue), .bytes(refund.withBytes(Array.init))
         ).isEmpty
     }

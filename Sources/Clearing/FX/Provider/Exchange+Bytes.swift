@@ -44,7 +44,9 @@ extension Exchange {
             try reader.u8() == 0 ? nil : reader.raw(Instruction.size).loadUnaligned(as: Instruction.self)
         }
         func leg() throws -> Leg? {
-            try record().map { try Leg(payment: $0, outcome: outcome(), decidedAt: reader.id(), refunded: reader.u64()) }
+            try record().map {
+                try Leg(payment: $0, outcome: outcome(), decidedAt: reader.id(), refunded: reader.u64())
+            }
         }
         let format = try reader.u8()
         guard format == Self.format else { throw WireError.invalid(field: "exchange format", value: UInt64(format)) }

@@ -49,11 +49,17 @@ extension GatewayListener {
             Meter("suanpan_gateway_provider_running", "1 if this gateway runs the FX provider, and 0 if it could.") {
                 $0.service.provider().map { $0.isRunning ? 1 : 0 }
             },
-            Meter("suanpan_gateway_provider_owed_minor_units", "What the FX provider owes to payers.", by: ["currency"]) {
+            Meter("suanpan_gateway_provider_owed_minor_units", "What the FX provider owes to payers.", by: ["currency"])
+            {
                 for (currency, sum) in $0.service.provider()?.owed ?? [:] { $1.add(sum, Money.letters(currency)) }
             },
-            Meter("suanpan_gateway_provider_unresolved_seconds", "Age of the oldest exchange that is owed, unpaid or in doubt.") {
-                $0.service.provider().map { $0.since.map { (Double(Clocks.wall().rawValue) - Double($0.rawValue)) / 1e6 } ?? 0 }
+            Meter(
+                "suanpan_gateway_provider_unresolved_seconds",
+                "Age of the oldest exchange that is owed, unpaid or in doubt."
+            ) {
+                $0.service.provider().map {
+                    $0.since.map { (Double(Clocks.wall().rawValue) - Double($0.rawValue)) / 1e6 } ?? 0
+                }
             },
             Meter("suanpan_gateway_cpu_seconds_total", "User and system CPU time of the gateway.") { _ in
                 Double(suanpan_process_cpu_nanoseconds()) / 1e9

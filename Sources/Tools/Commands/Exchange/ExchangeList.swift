@@ -36,7 +36,9 @@ struct ExchangeList: AsyncParsableCommand {
 
     func run() async throws {
         let file = try location.workspace.exchangeFile()
-        func isClear() throws -> Bool { try Exchange.State.allCases.allSatisfy { try !$0.needsAttention || file.count($0) == 0 } }
+        func isClear() throws -> Bool {
+            try Exchange.State.allCases.allSatisfy { try !$0.needsAttention || file.count($0) == 0 }
+        }
         // What the provider does in this moment is over soon.
         _ = try await waitUntil(for: .seconds(2), isClear)
         var (shown, isWrong) = ([Exchange](), false)
@@ -55,7 +57,9 @@ struct ExchangeList: AsyncParsableCommand {
 
     private func show(_ shown: ArraySlice<Exchange>, of file: ExchangeFile) throws {
         let rows = shown.flatMap(Self.rows)
-        if !rows.isEmpty { Terminal.out(Table(["state", "leg", "id", "amount", "refunded"], rows: rows, right: [3, 4]).text) }
+        if !rows.isEmpty {
+            Terminal.out(Table(["state", "leg", "id", "amount", "refunded"], rows: rows, right: [3, 4]).text)
+        }
         for exchange in shown where exchange.state.needsAttention {
             let notes = [exchange.debt.map { "\($0)" }, exchange.note].compactMap { $0 }
             Terminal.out((["\(exchange.id):"] + notes).joined(separator: "\n  "))
@@ -84,7 +88,7 @@ struct ExchangeResolve: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "resolve", abstract: "Pay or close what the FX provider cannot resolve by itself.",
         discussion: """
-            First look in the provider's statements for what has arrived: docs/operating/runbook.md, "The FX provider". \
+            First look in its statements for what has arrived: docs/operating/runbook.md, "The FX provider". \
             The command changes the provider's file, also while it runs. It leaves a finished exchange as it is.
 
             Example:
