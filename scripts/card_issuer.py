@@ -34,9 +34,10 @@ class Issuer:
 
         self.cards = {token(card): card for card in cards}
         self.random = random
-        self.charges = {}  # by field 90
+        self.charges = {}  # by payment id, like the next two
         self.reversed = set()
-        self.refunds = {}  # by retrieval reference
+        self.refunds = {}
+        self.originals = {}  # the payment id, by field 90
         self.declined = {}  # the expected reason, by payment id
         self.requested = set()
         self.errors = []
@@ -102,7 +103,7 @@ class Issuer:
             return
         if fault == "refuse":
             return self.send({**response, "39": "96"})
-        while fault == "late request" and field_90(request) not in self.reversed:
+        while fault == "late request" and request["48"] not in self.reversed:
             await asyncio.sleep(0.1)
         {"0200": self.authorise, "0420": self.reverse, "0220": self.refund}[kind](request, response)
         await asyncio.sleep({"late response": 8.5, "slow response": 1.5}.get(fault, self.random.uniform(0, 0.1)))
@@ -118,10 +119,10 @@ class Issuer:
             self.send(response)
 
     def authorise(self, request, response):
-        original = field_90(request)
+        payment = request["48"]
         assert request["3"] == "000000" and request["49"] == "156"
         card = self.cards[request["102"]]
-        if original in self.reversed:
+        if payment in self.reversed or payment in self.charges:
             self.counts["overtaken"] += 1
             response["39"] = "94"
         elif self.random.random() < 0.1:
@@ -133,22 +134,24 @@ class Issuer:
             factor = Decimal(rate % 10**7).scaleb(decimals - 2 - rate // 10**7)
             billed = int((int(request["4"]) * factor).to_integral_value(ROUND_CEILING))
             response.update({"6": f"{billed:012}", "10": str(rate), "51": currency, "38": request["11"]})
-            self.charges[original] = dict(
+            self.charges[payment] = dict(
                 id=request["48"], card=card, amount=int(request["4"]), billed=billed, rate=(str(rate), currency),
                 refunded=0, credited=0)
+            self.originals[field_90(request)] = payment
 
     def reverse(self, request, _):
-        self.reversed.add(request["90"])
-        if self.charges.pop(request["90"], None):
+        self.reversed.add(request["48"])
+        if self.charges.pop(request["48"], None):
+            assert self.originals[request["90"]] == request["48"], "a reversal names another 0200"
             self.counts["charge reversed"] += 1
 
     def refund(self, request, _):
-        if request["37"] in self.refunds:
+        if request["48"] in self.refunds:
             self.counts["repeated refund"] += 1
             return
-        charge = self.charges[request["90"]]
+        charge = self.charges[self.originals[request["90"]]]
         assert (request["10"], request["51"]) == charge["rate"], "a refund has another rate than its original"
         assert request["3"] == "200000" and self.cards[request["102"]] == charge["card"]
-        self.refunds[request["37"]] = (request["48"], charge["id"], int(request["4"]))
+        self.refunds[request["48"]] = (request["48"], charge["id"], int(request["4"]))
         charge["refunded"] += int(request["4"])
         charge["credited"] += int(request["6"])

@@ -2,6 +2,7 @@ import Cards
 import ClearingModel
 import Foundation
 import GatewayStore
+import NIOCore
 import Testing
 import Wire
 
@@ -48,8 +49,8 @@ final class CardLinkTests {
         return try outputs + answer(outputs.sent(.network))
     }
 
-    private func restart() throws -> [CardLink.Output] {
-        file = try CardFile(path: "\(folder)/link.sqlite")
+    private func restart(with name: String = "link") throws -> [CardLink.Output] {
+        file = try CardFile(path: "\(folder)/\(name).sqlite")
         link = try CardLink(network: network, yearLimit: 10_000, book: file)
         return try signOn()
     }
@@ -156,6 +157,64 @@ final class CardLinkTests {
         try file.resolve(forgotten.id, reverses: true)
         try answer(step().sent(.reversal))
         #expect(try file.unfinished(limit: 9).isEmpty)
+    }
+
+    @Test func anOlderFileCreditsARefundOnce() throws {
+        let payment = cardPayment(1)
+        try pay(payment)
+        try CardFile(path: "\(folder)/older.sqlite").put(#require(try file.row(payment.id)))
+        let back = refund(1, 200, of: payment)
+        let first = try see(back, .accepted).sent(.refund)
+        try answer(first)
+        now += 1_000
+        _ = try restart(with: "older")
+        let second = try see(back, .accepted).sent(.refund)
+        try answer(second)
+        #expect(first[.reference] != second[.reference] && issuer.bookings.values.reduce(0, +) == 5_000)
+        #expect(try state(back) == .booked)
+    }
+
+    @Test func aLostFileLeavesNoChargeOfAReservedPayment() throws {
+        let payment = cardPayment(1)
+        try answer(see(payment, .reserved).sent(.request))
+        now += 1_000
+        _ = try restart(with: "new")
+        #expect(try answer(see(payment, .reserved).sent(.request)) == [.respond(payment.rejecting(.debitDeclined))])
+        #expect(Array(issuer.bookings.values) == [5_200])
+        try answer(see(payment, .debitDeclined).sent(.reversal))
+        #expect(try state(payment) == .reversed && Array(issuer.bookings.values) == [0])
+    }
+
+    @Test func aBookedPaymentThatIsRejectedWaitsForAnOperator() throws {
+        let payment = cardPayment(1)
+        try pay(payment)
+        #expect(try see(payment, .debtorTimeout).reasons.count == 1 && state(payment) == .unresolved)
+        try file.resolve(payment.id, reverses: true)
+        try answer(step().sent(.reversal))
+        #expect(Array(issuer.bookings.values) == [0])
+    }
+
+    @Test func aGapStaysUntilItIsClosed() throws {
+        #expect(try !file.hasGap())
+        for _ in 1...2 { try file.openGap() }
+        _ = try restart()
+        #expect(try file.hasGap())
+        try file.closeGap()
+        #expect(try !file.hasGap())
+    }
+
+    @Test func aFloodOfMalformedMessagesEndsTheConnection() throws {
+        for _ in 1...20 { #expect(try !step(.received([1]), after: 200).contains(.disconnect)) }
+        let outputs = try link.step(Array(repeating: .received([1]), count: 100), at: now + 1_000)
+        #expect(outputs.reasons.count == 10 && outputs.last == .disconnect && !link.isSignedOn)
+    }
+
+    @Test func aLongFrameIsRefusedByItsLength() throws {
+        var (longest, longer) = (ByteBuffer(bytes: [8, 0]), ByteBuffer(bytes: [8, 1]))
+        #expect(try longest.readCardFrame() == nil)
+        longest.writeRepeatingByte(0, count: 2_048)
+        #expect(try longest.readCardFrame()?.count == 2_048)
+        #expect(throws: CardMessage.FormatError.self) { try longer.readCardFrame() }
     }
 
     @Test func aCardsYearIsLimited() throws {

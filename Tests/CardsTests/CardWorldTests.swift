@@ -43,8 +43,6 @@ private struct CardWorld {
     private let book = MemoryBook()
     private var link: CardLink
     private var issuer = SimulatedIssuer()
-    /// The retrieval references that the issuer has seen, by the id in field 48.
-    private var references: [String: Set<String>] = [:]
     private var requested: Set<String> = []
     private var errors: [String] = []
 
@@ -75,7 +73,7 @@ private struct CardWorld {
         }
         errors += book.rows.values.filter { !$0.state.isFinished }.map { "\($0.record.id) stays \($0.state)" }
         for (id, (record, outcome)) in ledger {
-            let booked = references["\(id)", default: []].reduce(0) { $0 + issuer.bookings[$1, default: 0] }
+            let booked = issuer.bookings["\(id)", default: 0]
             let moved = outcome.isAccepted ? Int(record.amount) * (record.refund == nil ? 1 : -1) : 0
             if booked != moved { errors.append("the issuer has \(booked) for \(id), and the ledger \(moved)") }
         }
@@ -95,8 +93,7 @@ private struct CardWorld {
             _ = try handle(.end(response.id, response.act == .accept ? .accepted : response.reason!))
             carry(.toLink(.decision(response.id, Decision(ledger[response.id]!.outcome))))
         case .toIssuer(let message):
-            if let id = message[.payment] { references[id, default: []].insert(message[.reference]!) }
-            let isEarly = message.kind == .reversal && issuer.bookings[message[.reference]!] == nil
+            let isEarly = message.kind == .reversal && issuer.bookings[message[.payment]!] == nil
             let forgets = isEarly && without == .issuerRemembersReversal
             let response = forgets ? message.response(code: "00") : issuer.respond(to: message)
             carry(.toLink(.received(try response!.encoded())))

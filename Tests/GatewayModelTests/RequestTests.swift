@@ -24,6 +24,12 @@ struct RequestTests {
         return nil
     }
 
+    @Test func aCardNumberIsNoToken() {
+        let numbers = ["4111", "4111111111111111D2512", "VISA 4111 1111-1111 1", "x41111111111111112512"]
+        for text in numbers { #expect(text.isCardNumber, "\(text)") }
+        for text in ["tok_visitor", "tok_1", "tok_123456789012_3"] { #expect(!text.isCardNumber, "\(text)") }
+    }
+
     @Test(
         arguments: [
             ("42", 42, nil), ("0", 0, nil), ("140737488355327", (1 << 47) - 1, nil),

@@ -311,7 +311,7 @@ groups:
           runbook: "docs/operating/runbook.md#cards-fail"
       # a card's reversal or refund stays open, or a card link has missed events
       - alert: SuanpanCardBooksDiffer
-        expr: "suanpan_card_oldest_row_seconds > 15 or suanpan_card_events_total{event='card_events_missing'} > 0"
+        expr: "suanpan_card_oldest_row_seconds > 15 or suanpan_card_gap > 0"
         for: 5m
         labels: {severity: critical}
         annotations:

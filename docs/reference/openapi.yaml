@@ -772,7 +772,7 @@ components:
           type: string
           description: >-
             An IBAN, digits, or a card's token. It arrives as it is written. If the debtor is a card network, give its
-            token, which has a letter. A card number is refused.
+            token, which has a letter and fewer than 13 digits in a row. A card number is refused.
           pattern: "^[ -~]{1,64}$"
           examples: ["6222 0212 0001 2345 678"]
         name: {type: string, minLength: 1, maxLength: 140, examples: [王小明]}

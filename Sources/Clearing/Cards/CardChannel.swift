@@ -4,13 +4,24 @@ import NIOCore
 import NIOPosix
 import TLS
 
-/// Each message follows its length in two bytes, big endian. So a malformed message leaves the next one readable.
+extension ByteBuffer {
+    /// Each message follows its length in two bytes, big endian. So a malformed message leaves the next one readable.
+    ///
+    /// - Throws: if the length is above 2 KiB. A message with all fields is shorter.
+    package mutating func readCardFrame() throws -> [UInt8]? {
+        guard getInteger(at: readerIndex, as: UInt16.self) ?? 0 <= 2_048 else {
+            throw CardMessage.FormatError(description: "the message is longer than 2 KiB")
+        }
+        return readLengthPrefixedSlice(as: UInt16.self).map { Array(buffer: $0) }
+    }
+}
+
 private struct FrameDecoder: ByteToMessageDecoder {
     typealias InboundOut = [UInt8]
 
-    func decode(context: ChannelHandlerContext, buffer: inout ByteBuffer) -> DecodingState {
-        guard let frame = buffer.readLengthPrefixedSlice(as: UInt16.self) else { return .needMoreData }
-        context.fireChannelRead(wrapInboundOut(Array(buffer: frame)))
+    func decode(context: ChannelHandlerContext, buffer: inout ByteBuffer) throws -> DecodingState {
+        guard let frame = try buffer.readCardFrame() else { return .needMoreData }
+        context.fireChannelRead(wrapInboundOut(frame))
         return .continue
     }
 }

@@ -8,7 +8,7 @@ import SuanpanClient
 package final class CardFile: CardBook {
     private static let setUp = [
         "PRAGMA journal_mode = WAL", "PRAGMA synchronous = FULL", "PRAGMA journal_size_limit = 16777216",
-        "CREATE TABLE IF NOT EXISTS cursor (one PRIMARY KEY, text)",
+        "CREATE TABLE IF NOT EXISTS cursor (one PRIMARY KEY, text)", "CREATE TABLE IF NOT EXISTS gap (one PRIMARY KEY)",
         """
         CREATE TABLE IF NOT EXISTS rows (reference INTEGER PRIMARY KEY, trace, time, record, state, billing_amount,
             billing_rate, billing_currency, refunded, due, id UNIQUE, day, card, spent)
@@ -45,6 +45,11 @@ package final class CardFile: CardBook {
     package func save(_ cursor: FeedCursor) throws {
         try database.run("REPLACE INTO cursor VALUES (1, $1)", .bytes(Array(cursor.description.utf8)))
     }
+
+    /// Whether the link may have missed events. Only an operator closes a gap.
+    package func hasGap() throws -> Bool { try !database.run("SELECT one FROM gap").isEmpty }
+    package func openGap() throws { try database.run("REPLACE INTO gap VALUES (1)") }
+    package func closeGap() throws { try database.run("DELETE FROM gap") }
 
     package func row(_ id: TransactionID) throws -> CardRow? { try rows("WHERE id = $1", Self.key(id)).first }
 

@@ -30,6 +30,8 @@ package struct CardLink {
     package static let issuerTimeout = MonotonicTime.Span.seconds(8)
     /// After so much silence the link sends echoes, and after twice as much it connects anew.
     package static let echoInterval = MonotonicTime.Span.seconds(10)
+    /// So many malformed messages within a second end the connection.
+    private static let malformedLimit = 10
     /// Longer than a year and its refunds.
     private static let keptDays: UInt16 = 400
     private static let declineReasons: [String: Outcome] = [
@@ -50,6 +52,7 @@ package struct CardLink {
     /// `nil` without a connection.
     private var heardAt: MonotonicTime?
     private var nextNetworkMessage = MonotonicTime.zero
+    private var malformed = (count: 0, until: MonotonicTime.zero)
     private var networkTrace: UInt64 = 0
     private var outputs: [Output] = []
     private var now = MonotonicTime.zero
@@ -132,6 +135,8 @@ package struct CardLink {
         case (.open, true) where row.billing != nil: row.state = .booked
         case (.open, true), (.reversing, true), (.reversed, true):
             return try giveUp(row, "the ledger has accepted a payment that the link has declined")
+        // Only an unsafe recovery changes an outcome.
+        case (.booked, false): return try giveUp(row, "the ledger has rejected a payment that it had accepted")
         case (.open, false): (row.state, row.due) = (.reversing, now)
         default: return
         }
@@ -195,10 +200,7 @@ package struct CardLink {
 
     private mutating func watchConnection() {
         guard let heardAt else { return }
-        if now - heardAt >= Self.echoInterval * 2 {
-            (self.heardAt, isSignedOn) = (nil, false)
-            return outputs.append(.disconnect)
-        }
+        if now - heardAt >= Self.echoInterval * 2 { return disconnect() }
         guard now >= nextNetworkMessage, !isSignedOn || now - heardAt >= Self.echoInterval else { return }
         (nextNetworkMessage, networkTrace) = (now + .seconds(1), networkTrace % 999_999 + 1)
         var message = CardMessage(.network, [.transmitted: wall.cardText, .networkCode: isSignedOn ? "301" : "001"])
@@ -206,11 +208,16 @@ package struct CardLink {
         outputs.append(.send(message))
     }
 
+    private mutating func disconnect() {
+        (heardAt, isSignedOn) = (nil, false)
+        outputs.append(.disconnect)
+    }
+
     // MARK: - The issuer
 
     private mutating func receive(_ bytes: [UInt8]) throws {
         let message: CardMessage
-        do { message = try CardMessage(decoding: bytes) } catch { return refuse("\(error)") }
+        do { message = try CardMessage(decoding: bytes) } catch { return refuseMalformed(error) }
         if heardAt != nil { heardAt = now }
         switch message.kind {
         case .network:
@@ -267,6 +274,15 @@ package struct CardLink {
         }
         row.state = row.state == .refunding ? .booked : .reversed
         try book.put(row)
+    }
+
+    private mutating func refuseMalformed(_ error: CardMessage.FormatError) {
+        // The rest of a flood must not fill the log.
+        guard heardAt != nil else { return }
+        refuse("\(error)")
+        if now >= malformed.until { malformed = (0, now + .seconds(1)) }
+        malformed.count += 1
+        if malformed.count >= Self.malformedLimit { disconnect() }
     }
 
     private mutating func refuse(_ reason: String, _ row: CardRow? = nil) {

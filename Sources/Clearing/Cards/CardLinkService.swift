@@ -134,8 +134,11 @@ package final class CardLinkService: Sendable {
     private func keepTime() async throws {
         for round in 0... {
             if round % 8 == 0 {
-                let backlog = try await disk.run { try $0.file.backlog() }
-                state.withLock { $0.status.backlog = backlog }
+                let (backlog, hasGap) = try await disk.run { try ($0.file.backlog(), $0.file.hasGap()) }
+                state.withLock { state in
+                    state.status.backlog = backlog
+                    state.status.hasGap = hasGap
+                }
             }
             wakes.continuation.yield()
             try await Task.sleep(for: .milliseconds(250))
@@ -164,7 +167,7 @@ package final class CardLinkService: Sendable {
                 {
                     // A new file lacks nothing of the days before it.
                     if batch.mayHaveGaps, saved != nil || cursor[batch.shard] != .zero {
-                        note(.gap, ["shard": "\(batch.shard)"])
+                        try await openGap("shard \(batch.shard) no longer keeps the payments after the cursor")
                     }
                     cursor = batch.cursor
                     // Other participants move the cursor too. That is not worth a sync each time.
@@ -177,11 +180,18 @@ package final class CardLinkService: Sendable {
                 note(.clusterFailed, ["error": "\(error)"])
                 // After an unsafe recovery, a shard gives the lost ordinals to new payments.
                 if case .refused(let refusal) = error, refusal.code == .cursorAhead {
+                    try await openGap("a shard has lost payments that the link has seen")
                     cursor = .start(of: client.topology)
                 }
             }
             try await Task.sleep(for: .seconds(1))
         }
+    }
+
+    /// The gap is on disk before the cursor passes it.
+    private func openGap(_ reason: String) async throws {
+        try await disk.run { try $0.file.openGap() }
+        note(.gap, ["reason": reason])
     }
 
     // MARK: - The issuer

@@ -7,6 +7,7 @@ import SuanpanClient
 /// What a link shows on its admin port.
 struct CardLinkStatus: Sendable {
     var isSignedOn = false
+    var hasGap = false
     var backlog: [CardRow.State: (count: UInt64, since: WallTime)] = [:]
     var events: [CardEvent: Int] = [:]
 
@@ -22,6 +23,9 @@ struct CardLinkStatus: Sendable {
             Meter("suanpan_card_oldest_row_seconds", "Age of the card link's oldest unfinished row.") { status in
                 let now = Clocks.wall()
                 return (now.milliseconds - (status.backlog.values.map(\.since) + [now]).min()!.milliseconds) / 1_000
+            },
+            Meter("suanpan_card_gap", "1 if the card link has missed events, until an operator closes the gap.") {
+                $0.hasGap ? 1 : 0
             },
             Meter("suanpan_card_events_total", "Log events of the card link.", by: ["event"]) {
                 for event in CardEvent.allCases { $1.add($0.events[event] ?? 0, event.rawValue) }
@@ -73,7 +77,7 @@ package enum CardEvent: String, CaseIterable, Sendable {
         case .refused: (.notice, "the card link has refused a message of its issuer")
         case .clusterFailed: (.warning, "the card link's subscription has failed, and starts again")
         case .unresolved: (.error, "a card payment or refund needs an operator")
-        case .gap: (.error, "the card link was away for longer than the cluster keeps payments, and may lack refunds")
+        case .gap: (.error, "the card link has missed events, so the issuer's books may differ from the ledger")
         }
     }
 }

@@ -8,7 +8,7 @@ package struct SimulatedIssuer: Sendable {
     private static let rate = "71310000"
     private static let memory = 100_000
 
-    /// What each of the latest requests has moved, by retrieval reference. A refund is negative, and a reversal makes 0.
+    /// What each of the latest requests has moved, by the id in field 48. A refund is negative, and a reversal makes 0.
     package private(set) var bookings: [String: Int] = [:]
     private var order: Deque<String> = []
 
@@ -17,30 +17,30 @@ package struct SimulatedIssuer: Sendable {
     /// `nil` = the message needs no response.
     package mutating func respond(to message: CardMessage) -> CardMessage? {
         if message.kind == .network { return message.response(code: "00") }
-        guard let reference = message[.reference], let amount = message.number(.amount) else {
+        guard let id = message[.payment], let amount = message.number(.amount) else {
             return message.response(code: "30")
         }
         switch message.kind {
         case .request:
-            // Its reversal may have overtaken it.
-            guard bookings[reference] == nil else { return message.response(code: "94") }
+            // Its reversal may have overtaken it, or a link has lost its file.
+            guard bookings[id] == nil else { return message.response(code: "94") }
             guard amount <= Self.largestPayment else { return message.response(code: "51") }
-            book(Int(amount), reference)
+            book(Int(amount), id)
             var approval = message.response(code: "00")
             approval?.set(.billingAmount, (amount * 131 + 999) / 1_000)
             approval?[.billingRate] = Self.rate
             approval?[.billingCurrency] = "978"
             approval?[.approvalCode] = message[.trace]
             return approval
-        case .reversal: book(0, reference)
-        case .refund: book(-Int(amount), reference)
+        case .reversal: book(0, id)
+        case .refund: book(-Int(amount), id)
         default: break
         }
         return message.response(code: "00")
     }
 
-    private mutating func book(_ amount: Int, _ reference: String) {
-        if bookings.updateValue(amount, forKey: reference) == nil { order.append(reference) }
+    private mutating func book(_ amount: Int, _ id: String) {
+        if bookings.updateValue(amount, forKey: id) == nil { order.append(id) }
         if order.count > Self.memory { bookings[order.removeFirst()] = nil }
     }
 }

@@ -21,6 +21,7 @@ extension Gateway {
         guard message.id == id else { throw Problem(pointer: "#/id", "give the id of the URL") }
         // Nobody has compared such XML with the other fields, and the creditor would book what it says.
         guard message.iso20022 == nil else { throw Problem(pointer: "#/iso20022", "only a gateway writes this field") }
+        if message.debtor?.account != nil, let problem = cardProblem(in: message) { throw problem }
         let parties = [
             sender, id.transaction.debtor, message.creditor?.participant, message.original?.transaction.debtor,
         ]

@@ -60,10 +60,6 @@ extension Gateway {
     private func respond(to submission: Submission, with client: SuanpanClient, wait: Duration) async throws
         -> HTTPResponse
     {
-        if cardNetworks.contains(submission.record.id.debtor), submission.message.debtor?.account?.isCardNumber != false
-        {
-            throw Problem(pointer: "#/debtor/account", "give the card network's token, and never a card number")
-        }
         if let failed = submission.message.resumes { try await note(failed, resumedBy: submission, with: client) }
         return try await HTTPResponse(submit([submission], wait: wait)[0].get())
     }

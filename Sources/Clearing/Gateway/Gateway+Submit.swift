@@ -19,7 +19,14 @@ extension Gateway {
         var results: [Result<PaymentView, Problem>] = submissions.map {
             $0.record.id.day < days.lowerBound ? .failure(.dayExpired) : .success(PaymentView($0, .dayNotOpen))
         }
-        let sent = submissions.indices.filter { days.contains(submissions[$0].record.id.day) }
+        var sent: [Int] = []
+        for (position, submission) in submissions.enumerated() where days.contains(submission.record.id.day) {
+            if let problem = cardProblem(in: submission.message) {
+                results[position] = .failure(problem)
+            } else {
+                sent.append(position)
+            }
+        }
         for (sender, positions) in Dictionary(grouping: sent, by: { submissions[$0].record.id.instructing }) {
             let part = positions.map { submissions[$0] }
             do {
@@ -35,6 +42,13 @@ extension Gateway {
             }
         }
         return results
+    }
+
+    /// No card number may reach the store.
+    func cardProblem(in message: Message) -> Problem? {
+        guard cardNetworks.contains(message.id.transaction.debtor), message.debtor?.account?.isCardNumber != false
+        else { return nil }
+        return Problem(pointer: "#/debtor/account", "give the card network's token, and never a card number")
     }
 
     private func send(

@@ -37,8 +37,11 @@ package enum TextForm: Sendable, CustomStringConvertible {
 }
 
 extension String {
-    /// Whether it could be a card's primary account number. A card network's token has a letter.
-    package var isCardNumber: Bool { !contains(where: \.isLetter) }
+    /// Whether it could be, or contain, a card number. A token has a letter, and fewer than 13 digits in a row.
+    package var isCardNumber: Bool {
+        let runs = filter { $0 != " " && $0 != "-" }.split { !$0.isNumber }
+        return !contains(where: \.isLetter) || runs.contains { $0.count >= 13 }
+    }
 }
 
 /// A participant, and its customer.

@@ -48,7 +48,7 @@ struct GatewayCardLink: AsyncParsableCommand {
             passes refunds on. 'suanpan cluster up' runs one by itself. Its file in the folder 'gateway' is no cache: \
             never delete it. See docs/reference/iso8583.md.
 
-            --list, --close and --reverse only use the file, also while the link runs.
+            --list, --close, --reverse and --close-gap only use the file, also while the link runs.
 
             Example:
               suanpan gateway card-link --list
@@ -62,13 +62,16 @@ struct GatewayCardLink: AsyncParsableCommand {
     @Flag(help: "Show the oldest 1,000 rows that are not finished.") var list = false
     @Option(help: "End the unresolved row with this id, and send nothing.") var close: TransactionID?
     @Option(help: "Reverse the unresolved payment with this id.") var reverse: TransactionID?
+    @Flag(help: "End the alert about missed events, after you have compared the books.") var closeGap = false
     @OptionGroup var output: OutputOptions
 
     private var workspace: Workspace { options.workspace }
 
     func run() async throws {
         let chosen = try options.chosen()
-        if list || close != nil || reverse != nil { return try inspect(workspace.cardFile(of: chosen.network)) }
+        if list || closeGap || close != nil || reverse != nil {
+            return try inspect(workspace.cardFile(of: chosen.network))
+        }
         guard let issuer = issuer ?? chosen.issuer else { throw FlagError("give --issuer HOST:PORT") }
         let admin = admin ?? chosen.admin ?? CardAddress(host: "127.0.0.1", port: 0)
         var format = LogSink.Options()
@@ -118,6 +121,7 @@ struct GatewayCardLink: AsyncParsableCommand {
         let file = try CardFile(path: path)
         if let close { try file.resolve(close, reverses: false) }
         if let reverse { try file.resolve(reverse, reverses: true) }
+        if closeGap { try file.closeGap() }
         let open = try file.unfinished(limit: 1_000)
         let rows = open.map {
             Row(
@@ -129,6 +133,7 @@ struct GatewayCardLink: AsyncParsableCommand {
             [$0.id, $0.state, $0.since, "\($1.record.money)", $0.original ?? "-"]
         }
         let table = Table(["id", "state", "since", "amount", "refund of"], rows: cells)
-        output.render(rows, text: rows.isEmpty ? "all card payments and refunds are finished" : table.text)
+        let gap = try file.hasGap() ? "the link has missed events: compare the books, and then give --close-gap\n" : ""
+        output.render(rows, text: gap + (rows.isEmpty ? "all card payments and refunds are finished" : table.text))
     }
 }

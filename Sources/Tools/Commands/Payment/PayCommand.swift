@@ -114,7 +114,7 @@ struct PayCommand: PaymentRetry {
         }
         if let currency { _ = try amount?.minorUnits(in: currency.number) }
         if let card, card.isCardNumber || !card.isAccountNumber {
-            throw FlagError("--card: give the card network's token, which has a letter, and never a card number")
+            throw FlagError("--card: give the card network's token, as in tok_visitor, and never a card number")
         }
         if card != nil, authoriseCreditor {
             throw FlagError("the issuer authorises --card: leave out --authorise-creditor")
