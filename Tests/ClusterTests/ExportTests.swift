@@ -93,6 +93,8 @@ extension RealProcesses {
         #expect(query.out == "[{\"n\":0}]\n" && query.error.contains("window 1: the sums differ"), "\(query)")
         let unknown = try cluster.run(questions[0] + late)
         #expect(unknown.code == 2 && unknown.error.contains("in no complete window"), "\(unknown)")
+        let unread = try cluster.run(questions[0] + ["--archive", "\(cluster.root)/none"])
+        #expect(unread.code == 2 && unread.error.contains("cannot be read"), "\(unread)")
     }
 }
 

@@ -43,6 +43,20 @@ struct ArchiveTests {
         }
     }
 
+    @Test func aQueryCannotChangeTheArchive() async throws {
+        try await withArchive([FeedLine(Self.payment(1)), FeedLine(Self.payment(2))]) { archive in
+            let copy = "COPY (SELECT 1) TO '\(archive.folder)/cursor'"
+            let hidden = "FROM json_execute_serialized_sql(json_serialize_sql('SELECT 1'))"
+            for sql in [copy, "SELECT 1; \(copy)", hidden] {
+                await #expect(throws: OversightError.self) { try await archive.csv(Archive.readOnly(sql)) }
+            }
+            #expect(try Archive(folder: archive.folder).outcomeCount == 2)
+            let sorted = Archive.readOnly("SELECT sequence FROM payments ORDER BY 1 DESC;")
+            #expect(try await archive.csv(sorted) == "sequence\n2\n1\n")
+            #expect(try await archive.csv(Archive.readOnly("DESCRIBE payments")).contains("\namount,BIGINT"))
+        }
+    }
+
     @Test func everyProductComesBackWithTheSameBytes() async throws {
         var plain = Self.payment(1)
         (plain.merchant, plain.reference, plain.agreement, plain.purpose, plain.acceptBy) = (3, 1 << 63, 5, 5_411, .max)

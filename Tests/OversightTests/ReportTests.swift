@@ -101,7 +101,10 @@ struct ReportTests {
 
     @Test func comparesDeclarationsWithPositions() async throws {
         var transfers = Transfers()
-        transfers.pay(1, from: 1, to: 2)
+        for _ in 0..<2 { transfers.pay(1, from: 1, to: 2) }
+        // A late id of the day before does not move the window to that day.
+        let late = transfers.id(101, day: Transfers.day.before(1))
+        transfers.add(Instruction(id: late, kind: .payout, amount: 1, currency: 156, creditor: .init(102)))
         let positions = (1...4).map { (id: UInt32) in
             PositionReply(
                 participant: .init(id), shard: .init(1), status: .active, currency: 156, applied: .zero,
@@ -143,6 +146,15 @@ struct ReportTests {
                 "b.csv 3 currency", "b.csv 4 day", "b.csv 5 owedDecimal", "b.csv 6 participant", "b.csv 7 owedDecimal",
                 "c.csv 1 ",
             ])
+    }
+
+    @Test func aDayBeyondTheArchivesEndIsAGap() async throws {
+        var transfers = Transfers()
+        for _ in 0..<2 { transfers.pay(1, from: 1, to: 2) }
+        let report = try await withArchive(transfers.lines) { try await Report(of: $0, day: Transfers.day.next) }
+        #expect(report.gaps.map(\.description) == ["window 2: no complete window has a payment of day 20261124 yet"])
+        #expect(report.html(trace: nil).contains("until 2026-11-23T00:00:01.000Z"))
+        #expect(try await withArchive([]) { try await $0.completeUntil() } == nil)
     }
 
     @Test func namesAGapInEveryForm() async throws {

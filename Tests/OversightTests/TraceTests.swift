@@ -67,7 +67,8 @@ struct TraceTests {
         var (random, transfers) = (SeededRandom(seed: seed), Transfers())
         var (held, traced, stolen): ([Int64: Int64], [String: Int64], [Instruction]) = ([:], [:], [])
         for index in 0..<60 {
-            let from = Int64(random.below(6))
+            var from = Int64(random.below(6))
+            if index == 20, stolen[0].creditor.rawValue == 101 + from { from = (from + 1) % 6 }
             let to = (from + 1 + Int64(random.below(5))) % 6
             let (isStolen, isAccepted) = (index == 5 || index == 20, index % 7 != 0)
             let amount = Int64(isStolen ? 1_500 : 1 + random.below(1_000))
@@ -102,7 +103,13 @@ struct TraceTests {
             let large = try await archive.trace(theft, minimum: 51)
             #expect(large.left == [2: 250, 3: 50, 6: 700] && large.unfollowed == [3])
             let short = try await archive.trace(theft, payments: 2)
-            #expect(short.left == [2: 950, 3: 50] && short.unfollowed == [2, 3] && short.warnings.count == 1)
+            #expect(short.left == [2: 950, 3: 50] && short.unfollowed == [2, 3] && short.warnings.count == 2)
+            #expect(short.holdersCSV.contains(",950,not followed + cut short + archive ends,"))
+            #expect(short.notices.values.allSatisfy { $0.contains("not followed + cut short") })
+            let (covered, open) = (
+                try await archive.trace(theft, seconds: 5), try await archive.trace(theft, seconds: 6)
+            )
+            #expect(covered.warnings.isEmpty && open.endsEarly && open.coverage.hasSuffix("T00:00:06.000Z"))
             #expect(try await !archive.trace(theft, payments: 5).isCutShort)
             await #expect(throws: OversightError.self) { try await archive.trace(theft, declined) }
         }
@@ -121,8 +128,20 @@ struct TraceTests {
         transfers.add(leg)
         let trace = try await withArchive(transfers.lines) { try await $0.trace(theft) }
         #expect(trace.refunded == 300 && trace.left == [2: 300, 0: 400] && trace.unfollowed == [0])
-        #expect(trace.holdersCSV.split(separator: "\n").dropFirst() == ["102,0xfffffffffffffffe,CNY,300,"])
+        let row: Substring = "102,0xfffffffffffffffe,CNY,300,archive ends,2026-11-23T00:00:03.000Z,"
+        #expect(trace.holdersCSV.split(separator: "\n").dropFirst() == [row])
         #expect(JSON.text(trace).contains(#""account":"-2""#))
+    }
+
+    @Test func refusesToCountMoneyTwice() async throws {
+        var transfers = Transfers()
+        let before = transfers.pay(10, from: 2, to: 3)
+        let theft = transfers.pay(1_000, from: 1, to: 2)
+        let after = transfers.pay(800, from: 2, to: 3)
+        try await withArchive(transfers.lines) { archive in
+            await #expect(throws: OversightError.self) { try await archive.trace(after, theft) }
+            #expect(try await archive.trace(before, theft).left == [2: 200, 3: 810])
+        }
     }
 
     @Test func aNoticeHasOnlyTheBanksOwnPart() async throws {
@@ -132,10 +151,11 @@ struct TraceTests {
         transfers.pay(900, from: 3, to: 4)
         let notices = try await withArchive(transfers.lines) { try await $0.trace(theft).notices }
         #expect(notices.keys.map(\.rawValue).sorted() == [102, 103, 104])
+        let end = "archive ends,2026-11-23T00:00:02.000Z,"
         #expect(
             notices[ParticipantID(103)]?.split(separator: "\n").dropFirst() == [
-                "0xfffffffffffffffd,0,102-102-20261123-2,2026-11-23T00:00:01.000Z,credit,102,CNY,800,800,",
-                "0xfffffffffffffffd,0,103-103-20261123-3,2026-11-23T00:00:02.000Z,debit,104,CNY,900,800,",
+                "0xfffffffffffffffd,0,102-102-20261123-2,2026-11-23T00:00:01.000Z,credit,102,CNY,800,800,\(end)",
+                "0xfffffffffffffffd,0,103-103-20261123-3,2026-11-23T00:00:02.000Z,debit,104,CNY,900,800,\(end)",
             ])
     }
 }

@@ -3,7 +3,10 @@
 -- settlement agent and its unsettled net positions, when the day's last window was exported. Due is what the central
 -- bank has to collect from it for the day's windows.
 WITH windows AS (
-    SELECT settlement_window, min(day) AS day FROM outcomes WHERE outcome = 'accepted' GROUP BY settlement_window
+    -- Around midnight a window has ids of two days. It belongs to the day that has the most.
+    SELECT settlement_window, first(day ORDER BY ids DESC, day) AS day
+    FROM (SELECT settlement_window, day, count(*) AS ids FROM outcomes WHERE outcome = 'accepted' GROUP BY ALL)
+    GROUP BY settlement_window
 ),
 days AS (
     SELECT day, max(settlement_window) AS settlement_window FROM windows WHERE is_chosen(day) GROUP BY day

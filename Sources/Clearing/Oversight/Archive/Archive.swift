@@ -81,6 +81,12 @@ package struct Archive: Sendable {
         return output.isEmpty ? [] : try JSON.decode([Row].self, from: output)
     }
 
+    /// The ledger time of the last outcome in a complete window. The archive says nothing about later payments.
+    package func completeUntil() async throws -> WallTime? {
+        try await query("SELECT epoch_us(max(time)) AS time FROM outcomes", as: [String: WallTime?].self)
+            .first?["time"] ?? nil
+    }
+
     /// CSV with a header. NULL is an empty field.
     package func csv(_ sql: String) async throws -> String {
         var output: [UInt8] = []

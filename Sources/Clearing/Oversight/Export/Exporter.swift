@@ -66,18 +66,15 @@ package final class Exporter: Sendable {
     }
 
     private func receive() async throws {
-        /// The shards whose next outcome says up to which window something may be missing.
-        var expired: Set<ShardID> = []
         do {
             for try await events in client.events(filter: .instructed, from: writer.cursor) {
-                if events.mayHaveGaps { expired.insert(events.shard) }
-                let line = events.mayHaveGaps ? events.events.last : events.events.first
+                // What is missing was decided by now. The gap is stored before the cursor that passes it.
+                let expiredThrough = events.mayHaveGaps ? try await openWindow() : nil
                 shared.withLock { shared in
                     shared.batch.append(events.events)
                     shared.batch.cursor = events.cursor
-                    guard events.mayHaveGaps || line != nil && expired.remove(events.shard) != nil else { return }
-                    let window = line?.decision.window.rawValue ?? 0
-                    shared.batch.expiredThrough = max(shared.batch.expiredThrough ?? 0, window)
+                    guard let expiredThrough else { return }
+                    shared.batch.expiredThrough = max(shared.batch.expiredThrough ?? 0, expiredThrough)
                 }
                 while shared.withLock({ $0.batch.count >= 2 * Self.batchSize }) { try await pause() }
             }
@@ -167,6 +164,14 @@ package final class Exporter: Sendable {
     }
 
     // MARK: - Requests
+
+    /// It waits for a cluster that is down. `check` reports that, and decides whether the export ends.
+    private func openWindow() async throws -> UInt32 {
+        while true {
+            if let windows = try? await client.windows() { return windows.open.rawValue }
+            try await Task.sleep(for: .milliseconds(250))
+        }
+    }
 
     /// The reports of the next windows that all shards have closed. `nil` = a shard has forgotten it.
     private func reports(after known: UInt32, through last: UInt32) async throws -> [[SettlementRow]?] {

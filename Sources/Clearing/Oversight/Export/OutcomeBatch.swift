@@ -11,7 +11,7 @@ package struct OutcomeBatch: Sendable {
     private(set) var oldest: WallTime?
     /// Where the feed goes on after them.
     var cursor: FeedCursor
-    /// The feed has reported that outcomes may be missing, at least up to this window.
+    /// The feed has reported that outcomes may be missing, up to this window.
     var expiredThrough: UInt32?
 
     package init(cursor: FeedCursor) { self.cursor = cursor }

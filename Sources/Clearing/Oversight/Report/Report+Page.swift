@@ -139,7 +139,7 @@ extension Trace {
         }
         return """
             <h2>Trace</h2>
-            <p class='lead'>\(summary).</p>
+            <p class='lead'>\(summary); \(coverage).</p>
             \(Page.paragraphs(warnings.map { "Incomplete: \($0)" }, look: "bad"))\
             <p class='soft'>A box is an account, with its token. Money flows from left to right, and back \
             along dashed lines. The width of a line shows the amount.</p>

@@ -29,11 +29,15 @@ package struct Report: Sendable {
     package let day: BusinessDay?
     package let windows: [WindowID]
     package let gaps: [Gap]
+    /// The archive's end, in ledger time; `nil` = it has no outcome.
+    package let completeUntil: WallTime?
     package let declarations: Declarations
     package private(set) var sections: [Section] = []
 
     package init(of archive: Archive, day: BusinessDay? = nil) async throws {
-        (self.day, windows, gaps) = (day, archive.completeWindows, archive.gaps)
+        (self.day, windows) = (day, archive.completeWindows)
+        gaps = archive.gaps + (try await Self.gaps(before: day, in: archive))
+        completeUntil = try await archive.completeUntil()
         declarations = try await Declarations(in: archive)
         let tables = Self.tables(day) + declarations.sql
         for name in Self.names {
@@ -54,6 +58,18 @@ package struct Report: Sendable {
         return sections[index]
     }
 
+    /// A day beyond the archive's end must not look like a day without payments.
+    private static func gaps(before day: BusinessDay?, in archive: Archive) async throws -> [Gap] {
+        guard let day else { return [] }
+        let sql = """
+            SELECT 1 AS found FROM outcomes WHERE outcome = 'accepted' AND day >= DATE '1970-01-01' + \(day.rawValue)
+            LIMIT 1
+            """
+        guard try await archive.query(sql, as: [String: Int].self).isEmpty else { return [] }
+        let next = (archive.completeWindows.last?.rawValue ?? 0) + 1
+        return [Gap(first: next, last: next, reason: "no complete window has a payment of day \(day.compactText) yet")]
+    }
+
     /// What the files read beside the archive's views.
     private static func tables(_ day: BusinessDay?) -> String {
         let kinds = InstructionKind.allCases.filter(\.isPayment).map { "'\($0)'" }
@@ -68,8 +84,9 @@ package struct Report: Sendable {
 
     package var coverage: String {
         guard let first = windows.first, let last = windows.last else { return "The archive has no complete window" }
+        let end = completeUntil.map { ", until \($0.iso)" } ?? ""
         return (day.map { "Business day \($0.compactText)" } ?? "All business days") + ", from "
-            + windows.count.counted("complete window") + (first == last ? "" : " between \(first) and \(last)")
+            + windows.count.counted("complete window") + (first == last ? "" : " between \(first) and \(last)") + end
     }
 
     /// Why the figures may be wrong.

@@ -20,7 +20,8 @@ extension Archive {
         for rule in rules {
             do {
                 try await validate(rule)
-                let sql = (replayed ? Self.replayedPayments : "") + Self.findings(of: rule) + rule.alertQuery + ";\n"
+                let sql =
+                    (replayed ? Self.replayedPayments : "") + Self.findings(of: rule.sql) + rule.alertQuery + ";\n"
                 results.append(.success(try [Alert](json: try await output(of: sql, rule: rule))))
             } catch let error as RuleError {
                 results.append(.failure(error))
@@ -34,27 +35,36 @@ extension Archive {
         guard rule.name.wholeMatch(of: /[A-Za-z0-9_-]+/) != nil else {
             throw RuleError(reason: "rename the file: a rule's name has only letters, digits, '-' and '_'")
         }
-        let allowed = Self.tableFunctions.joined(separator: ", ")
-        let sql = """
-            SET VARIABLE tree = json_serialize_sql(\(DuckDB.literal(rule.sql)));
-            CREATE TEMP TABLE functions AS
-            SELECT error('a rule may not call ' || (atom ->> '$') || ': its table functions are \(allowed)')
-            FROM json_tree(getvariable('tree')) WHERE fullkey LIKE '%.function.function_name'
-                AND (atom ->> '$') NOT IN (\(Self.tableFunctions.map(DuckDB.literal).joined(separator: ", ")));
-            \(Self.findings(of: rule))
-            SELECT CASE WHEN (getvariable('tree') ->> 'error')::BOOLEAN THEN error('a rule is one plain SELECT')
-                ELSE lower(column_name) END AS name FROM (DESCRIBE findings);
-
-            """
+        let sql = Self.checked(rule.sql, "a rule") + "SELECT lower(column_name) AS name FROM (DESCRIBE findings);\n"
         let names = try JSON.decode([[String: String]].self, from: try await output(of: sql, rule: rule))
         if let missing = Rule.columns.first(where: { !names.contains(["name": $0]) }) {
             throw RuleError(reason: "no column \(missing): a rule returns \(Rule.columns.joined(separator: ", "))")
         }
     }
 
-    /// `query` takes exactly one SELECT. As a literal, the rule cannot contain a dot command either.
-    private static func findings(of rule: Rule) -> String {
-        "CREATE TEMP VIEW findings AS FROM query(\(DuckDB.literal(rule.sql)));\n"
+    /// Statements that run a person's query only if it is one SELECT that cannot change the archive.
+    package static func readOnly(_ query: String) -> String { checked(query, "a query") + "FROM findings;\n" }
+
+    /// Makes the view `findings`, or fails with an error about `subject`.
+    private static func checked(_ sql: String, _ subject: String) -> String {
+        let allowed = tableFunctions.joined(separator: ", ")
+        return """
+            SET VARIABLE tree = json_serialize_sql(\(DuckDB.literal(sql)));
+            CREATE TEMP TABLE functions AS
+            SELECT error('\(subject) may not call ' || (atom ->> '$') || ': its table functions are \(allowed)')
+            FROM json_tree(getvariable('tree')) WHERE fullkey LIKE '%.function.function_name'
+                AND (atom ->> '$') NOT IN (\(tableFunctions.map(DuckDB.literal).joined(separator: ", ")));
+            \(findings(of: sql))
+            CREATE TEMP TABLE plain AS
+            SELECT CASE WHEN (getvariable('tree') ->> 'error')::BOOLEAN
+                THEN error('\(subject) is one plain SELECT') END;
+
+            """
+    }
+
+    /// `query` takes exactly one SELECT. As a literal, the text cannot contain a dot command either.
+    private static func findings(of sql: String) -> String {
+        "CREATE TEMP VIEW findings AS FROM query(\(DuckDB.literal(sql)));\n"
     }
 
     private func output(of sql: String, rule: Rule) async throws -> [UInt8] {

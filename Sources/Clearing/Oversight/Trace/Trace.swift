@@ -77,6 +77,8 @@ package struct Trace: Encodable, Sendable {
     package let currency: String
     package let amount: Int64
     package let gaps: [Gap]
+    /// The archive's end, in ledger time.
+    package let completeUntil: WallTime
     /// In the order of their first hop.
     package private(set) var payments: [Step]
     /// In the same order.
@@ -84,6 +86,8 @@ package struct Trace: Encodable, Sendable {
     package private(set) var refunded: Int64 = 0
     /// Whether the trace has ended because it has the most payments that it may have.
     package private(set) var isCutShort = false
+    /// Whether the archive ends before the time that the trace should cover.
+    package private(set) var endsEarly = false
 
     package var stolen: [Step] { payments.filter { $0.hop == 0 } }
 
@@ -107,12 +111,23 @@ package struct Trace: Encodable, Sendable {
         guard let currency = found.first?.currency, found.allSatisfy({ $0.currency == currency }) else {
             throw OversightError.invalid("the payments have different currencies: trace each currency by itself")
         }
+        var paid: [Place: String] = [:]
+        for step in found {
+            if step.debtorAccount != .none, let earlier = paid[step.payer] {
+                throw OversightError.invalid(
+                    "\(step.id) leaves the account that \(earlier) has paid, so its money would count twice: "
+                        + "leave it out")
+            }
+            paid[step.payee] = step.id
+        }
+        completeUntil = try await archive.completeUntil() ?? .zero
         (self.currency, amount, gaps, payments) = (currency, found.reduce(0) { $0 + $1.amount }, archive.gaps, found)
     }
 
     /// Call it once.
     package mutating func follow(within bounds: Bounds, in archive: Archive) async throws {
         let deadline = (stolen.map(\.time.rawValue).max() ?? 0) + UInt64(bounds.seconds * 1e6)
+        endsEarly = completeUntil.rawValue < deadline
         var (newest, hop) = (payments, 0)
         var unfollowed: Set<Place> = []
         while !newest.isEmpty {

@@ -92,8 +92,9 @@ struct ExchangeResolve: AsyncParsableCommand {
             The command changes the provider's file, also while it runs. It leaves a finished exchange as it is.
 
             Example:
-              suanpan exchange pay --creditor 2 --amount 7.75 --json > legs.json && suanpan exchange list
-              suanpan exchange resolve "$(head -1 legs.json | grep -o '3003-3003-[-0-9]*')" --close
+              suanpan exchange pay --creditor 2 --amount 7.75 --json > legs.json
+              suanpan exchange list
+              suanpan exchange resolve $(grep -om1 '3003-3003-[-0-9]*' legs.json) --close
             """)
 
     enum Action: EnumerableFlag {

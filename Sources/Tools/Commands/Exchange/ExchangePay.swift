@@ -21,8 +21,8 @@ struct ExchangePay: PaymentRetry {
 
             Examples:
               suanpan exchange pay --merchant 5005 --amount 88.00
-              suanpan qr make --merchant 5001 --amount 250.00 --json | cut -d'"' -f4 > code.txt
-              suanpan exchange pay "$(cat code.txt)"
+              suanpan qr make --merchant 5001 --amount 250.00 --json > code.json
+              suanpan exchange pay "$(cut -d'"' -f4 code.json)"
               suanpan exchange pay --creditor 2 --amount 77.50
             """)
     @Argument(help: "The text of a merchant's QR code, in quotes.") var code: String?

@@ -29,6 +29,7 @@ struct OversightReport: AsyncParsableCommand {
 
     private struct Result: Encodable {
         let page: String
+        let completeUntil: WallTime?
         let gaps: [Gap]
         let declarationErrors: [String]
         /// By the name of the CSV file.
@@ -42,7 +43,7 @@ struct OversightReport: AsyncParsableCommand {
         let report = try await Report(of: archive, day: day)
         for (name, csv) in report.csvFiles { try OutputFile.write(csv, to: "\(out)/\(name)") }
         let result = Result(
-            page: "\(out)/report.html", gaps: report.gaps,
+            page: "\(out)/report.html", completeUntil: report.completeUntil, gaps: report.gaps,
             declarationErrors: report.declarations.errors.map(\.description),
             rows: Dictionary(uniqueKeysWithValues: report.sections.map { ("\($0.name).csv", $0.rows.count) }))
         try OutputFile.write(report.html(trace: trace), to: result.page)

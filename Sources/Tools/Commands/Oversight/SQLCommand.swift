@@ -9,7 +9,8 @@ struct SQLCommand: AsyncParsableCommand {
         commandName: "sql", abstract: "Query the archive with SQL, or open DuckDB's shell on it.",
         discussion: """
             The views are outcomes, payments, reports, positions, participants and merchants. They show the complete \
-            windows. Amounts are in minor units. SQL reaches no file outside the archive.
+            windows. Amounts are in minor units. SQL reaches no file outside the archive. A query is one SELECT, and \
+            changes nothing. In the shell, COPY can overwrite the archive's files.
 
             Examples:
               suanpan oversight export --once
@@ -31,7 +32,8 @@ struct SQLCommand: AsyncParsableCommand {
         }
         let format = csv ? ["-csv", "-nullvalue", ""] : output.json ? ["-json"] : []
         guard let query else { try openShell(on: archive, format) }
-        try await archive.run(query, arguments: format.isEmpty ? ["-box"] : format) { Terminal.out(lines: $0) }
+        let sql = Archive.readOnly(query)
+        try await archive.run(sql, arguments: format.isEmpty ? ["-box"] : format) { Terminal.out(lines: $0) }
     }
 
     /// DuckDB replaces this process, so that it has the terminal and Ctrl-C for itself.

@@ -56,7 +56,7 @@ struct OversightTrace: AsyncParsableCommand {
             ]
         }
         let table = Table(["hop", "participant", "account", "received", "may be left", ""], rows: rows, left: [1])
-        var notes = trace.warnings
+        var notes = [trace.coverage] + trace.warnings
         if shown.contains(where: { !$0.isFollowed }) {
             notes.insert("* not followed further: no account, or beyond --hops, --minimum or --payments", at: 0)
         }

@@ -5,6 +5,7 @@ import CommandSupport
 import GatewayModel
 import LocalCluster
 import Oversight
+import SuanpanClient
 import Text
 import Wire
 
@@ -51,11 +52,8 @@ struct PaymentShow: PaymentRetry {
             }
             return voided ?? fetched!.decision
         }
-        if case .expired = result, viewer == nil, let archive = try archive.fallback(for: client, in: workspace) {
-            let line = try await archive.outcome(of: id)
-            let place = line == nil ? "in no complete window of" : "read from"
-            Terminal.note("the cluster no longer keeps this day; the payment is \(place) the archive \(archive.folder)")
-            if let line { (result, fetched) = (.decided(line.decision), FetchReply(line.decision, line.payment)) }
+        if case .expired = result, viewer == nil, let line = await archived(id, client) {
+            (result, fetched) = (.decided(line.decision), FetchReply(line.decision, line.payment))
         }
         try payment.require(fetched?.payment)
         let report = PaymentReport(id, result, to: fetched?.payment?.creditor, isRepeated: true, in: workspace)
@@ -82,6 +80,20 @@ struct PaymentShow: PaymentRetry {
         let last = details.paidBy.map { "paid instead by \($0)" } ?? report.advice ?? window
         let lines = ["\(payment)  \(report.headline)", details.text(names), last].compactMap { $0 }
         try options.finish(report, adding: details, text: lines.joined(separator: "\n"))
+    }
+
+    /// It throws nothing: an error's exit code would say that the payment was rejected.
+    private func archived(_ id: TransactionID, _ client: SuanpanClient) async -> FeedLine? {
+        do {
+            guard let archive = try archive.fallback(for: client, in: options.workspace) else { return nil }
+            let line = try await archive.outcome(of: id)
+            let place = line == nil ? "in no complete window of" : "read from"
+            Terminal.note("the cluster no longer keeps this day; the payment is \(place) the archive \(archive.folder)")
+            return line
+        } catch {
+            Terminal.note("the cluster no longer keeps this day, and the archive cannot be read: \(error)")
+            return nil
+        }
     }
 
     /// Whose certificate to use; `nil` = the regulator's. A participant's own workspace has only its own certificate.

@@ -15,7 +15,7 @@ struct QRMake: AsyncParsableCommand {
             a minute.
 
             Examples:
-              suanpan qr make --merchant 5001 --amount 19.99 --currency CNY --bill INV-1
+              suanpan qr make --merchant 5001 --amount 19.99 --bill INV-1
               suanpan qr make --payer 17:9001
             """)
     @OptionGroup var location: WorkspaceOptions
