@@ -90,7 +90,7 @@ require "the mule gets and pays nothing" [ "$(sql "SELECT count(*) $again AND ou
 echo "The next payment to the mule, $id, is rejected: $outcome." | show
 
 step "5. The report, with two institutions' declarations of what they owe their customers."
-day=$(sql "SELECT min(day) FROM outcomes WHERE outcome = 'accepted'")
+day=$(sql "SELECT mode(day) FROM outcomes WHERE outcome = 'accepted'")
 mkdir -p archive/declarations
 printf '%s\n' participant,day,currency,owedDecimal "1,$day,CNY,500000000.00" "2,$day,CNY,1400000000.00" \
     >archive/declarations/institutions.csv

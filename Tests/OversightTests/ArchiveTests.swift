@@ -50,7 +50,8 @@ struct ArchiveTests {
             for sql in [copy, "SELECT 1; \(copy)", hidden] {
                 await #expect(throws: OversightError.self) { try await archive.csv(Archive.readOnly(sql)) }
             }
-            #expect(try Archive(folder: archive.folder).outcomeCount == 2)
+            let reopened = try Archive(folder: archive.folder)
+            #expect(reopened.outcomeCount == 2)
             let sorted = Archive.readOnly("SELECT sequence FROM payments ORDER BY 1 DESC;")
             #expect(try await archive.csv(sorted) == "sequence\n2\n1\n")
             #expect(try await archive.csv(Archive.readOnly("DESCRIBE payments")).contains("\namount,BIGINT"))

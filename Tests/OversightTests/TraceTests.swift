@@ -140,7 +140,8 @@ struct TraceTests {
         let after = transfers.pay(800, from: 2, to: 3)
         try await withArchive(transfers.lines) { archive in
             await #expect(throws: OversightError.self) { try await archive.trace(after, theft) }
-            #expect(try await archive.trace(before, theft).left == [2: 200, 3: 810])
+            let trace = try await archive.trace(before, theft)
+            #expect(trace.left == [2: 200, 3: 810])
         }
     }
 
