@@ -34,12 +34,12 @@ extension RealProcesses {
         try wallet.put(path, self.order(code, 7_750, for: 1_000)).expect(409, "idConflict")
         for other in [acquirer, stranger] { try other.get(path).expect(404, "no payment of yours") }
 
-        // The acquirer reads the message of the source leg, and nobody else does.
+        // The acquirer sees a part of the message of the source leg, and never its bytes.
         let leg = paid["destinationLeg"]
         let credit = try acquirer.get("/v1/payments/\(leg)")
         #expect(
             credit["amount", "currency", "merchant", "text", "sourceLeg"] == "25000 CNY 5005 tea \(id)", "\(credit)")
-        try acquirer.get("/v1/messages/\(leg)/\(credit["digest"])").expect(200, "Zoë")
+        try acquirer.get("/v1/messages/\(leg)/\(credit["digest"])").expect(404, "no message")
         try stranger.get("/v1/messages/\(leg)/\(credit["digest"])").expect(404, "no payment of yours")
         try acquirer.get("/v1/exchanges/\(leg)").expect(404, "no payment of yours")
         try eventually("the acquirer's event") { try acquirer.credits().map { $0["merchant"] as? String } == ["5005"] }

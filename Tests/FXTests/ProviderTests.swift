@@ -141,7 +141,23 @@ struct ProviderTests {
         try world.run(days: 6)
         #expect(try state(source) == nil)
         try world.run(days: 31)
-        #expect(try world.file.refunds(of: source.id).isEmpty)
+        #expect(try world.file.refund(of: source, after: 0) == nil)
+    }
+
+    @Test func anExchangeWithoutPaymentIsKeptForThreeDays() throws {
+        let (source, declined) = (try paid(), try world.order(7_750, price: 1))
+        try world.run()
+        try world.run(days: 3)
+        #expect(try state(declined) == .failed)
+        try world.run(days: 1)
+        #expect(try state(declined) == nil && state(source) == .done)
+    }
+
+    @Test func aRefundCostsNoMoreAfterManyOthers() throws {
+        let source = try paid()
+        for _ in 0..<200 { world.refund(31, of: source) }
+        try world.run()
+        #expect(world.repaid(source) == 800 && world.store.refundsRead < 10 * 200)
     }
 
     @Test func aSuspendedPayerGetsItsRefundsLater() throws {
@@ -155,9 +171,13 @@ struct ProviderTests {
         #expect((30..<80).contains(world.sent.count), "about one try a minute")
         try world.run(days: 40)
         #expect(try world.file.exchange(source.id)?.debt?.amount == 300)
+        #expect(try [978, 156].map(world.file.owed) == [300, 0])
+        let since = try world.file.unresolvedSince()
+        #expect(try since != nil && since == world.file.exchange(source.id)?.since)
         world.set(World.wallet, .active)
         try world.run(days: 1)
         #expect(try world.repaid(source) == 300 && state(source) == nil)
+        #expect(try world.file.owed(in: 978) == 0 && world.file.unresolvedSince() == nil)
     }
 
     /// The provider is killed when it sends a refund, and stays away for days.

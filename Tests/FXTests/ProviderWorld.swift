@@ -23,7 +23,8 @@ final class ProviderWorld {
     let ledger: ShardLedger
     var rates: RateTable
     private(set) var now = noon
-    private(set) var file: ExchangeFile
+    private(set) var store: CountingStore
+    var file: ExchangeFile { store.file }
     /// The last record of each id, with its decision.
     private(set) var decided: [TransactionID: FeedLine] = [:]
     /// What the provider has sent, and what it has not booked yet.
@@ -43,7 +44,7 @@ final class ProviderWorld {
     var path: String { directory.path + "/exchanges.sqlite" }
     var today: BusinessDay { ClearingCalendar().day(at: now) }
     var book: ExchangeBook {
-        ExchangeBook(file, currencies: [Self.receiver: from, Self.payer: to], rates: rates, at: now)
+        ExchangeBook(store, currencies: [Self.receiver: from, Self.payer: to], rates: rates, at: now)
     }
 
     /// By default, EUR 1.00 buys CNY 7.75.
@@ -59,7 +60,7 @@ final class ProviderWorld {
             calendar: ClearingCalendar(), options: LedgerOptions(products: products))
         entries = ledger.sequence
         try Data().write(to: URL(filePath: directory.path + "/exchanges.sqlite"))
-        file = try ExchangeFile(path: directory.path + "/exchanges.sqlite")
+        store = try CountingStore(path: directory.path + "/exchanges.sqlite")
         for id in [Self.wallet, Self.receiver, Self.payer, Self.acquirer] { set(id, .active) }
         pass(0)
     }
@@ -239,11 +240,32 @@ final class ProviderWorld {
         let (url, other) = (URL(filePath: path), directory.path + "/other")
         try Data().write(to: URL(filePath: other))
         // The last connection empties the write-ahead log.
-        file = try ExchangeFile(path: other)
+        store = try CountingStore(path: other)
         let content = try Data(contentsOf: url)
         try backup?.write(to: url)
-        (file, replies, late, underWay) = (try ExchangeFile(path: path), [], late + underWay, [])
+        (store, replies, late, underWay) = (try CountingStore(path: path), [], late + underWay, [])
         return content
+    }
+}
+
+/// The provider's file, and how much is read of it.
+final class CountingStore: ExchangeStore {
+    let file: ExchangeFile
+    private(set) var refundsRead = 0
+
+    init(path: String) throws { file = try ExchangeFile(path: path) }
+
+    func exchange(_ id: TransactionID) throws -> Exchange? { try file.exchange(id) }
+    func exchange(deliveredBy id: TransactionID) throws -> Exchange? { try file.exchange(deliveredBy: id) }
+    func exchanges(dueAt time: WallTime) throws -> [Exchange] { try file.exchanges(dueAt: time) }
+    func save(_ exchange: Exchange) throws { try file.save(exchange) }
+    func remove(_ id: TransactionID) throws { try file.remove(id) }
+    func add(_ refund: Instruction, of payment: TransactionID) throws -> Bool { try file.add(refund, of: payment) }
+
+    func refund(of payment: Instruction, after position: UInt64) throws -> (position: UInt64, record: Instruction)? {
+        let next = try file.refund(of: payment, after: position)
+        if next != nil { refundsRead += 1 }
+        return next
     }
 }
 

@@ -135,5 +135,13 @@ import Text
         #expect(try rates(after: Self.nine + Self.ten, at: time(10, 5)) == first + Self.ten)
         let lines = reasons.withLock { $0 }.map { $0.dropFirst(path.count + 2).prefix(6) }
         #expect(lines == ["line 2", "line 2", "line 3"])
+
+        // A gateway that only looks refuses a late rate too, until the file is mended.
+        #expect(file.refusal(at: time(10, 31)) == nil)
+        let late = Self.nine + Self.ten + Self.ten.replacing("10:00", with: "10:30")
+        #expect(try rates(after: late, at: time(10, 32)) == first + Self.ten)
+        #expect(file.refusal(at: time(10, 33))?.contains("line 4") == true)
+        _ = try rates(after: Self.nine + Self.ten, at: time(10, 34))
+        #expect(file.refusal(at: time(10, 35)) == nil)
     }
 }

@@ -6,6 +6,7 @@ import Text
 
 struct WalletOrderTests {
     private let key = AccountKey(text: String(repeating: "07", count: 32))!
+    private let providers = [ParticipantID(4), ParticipantID(5)]
     private let shop = Merchant(
         id: MerchantID(5_005), acquirer: ParticipantID(2), account: 9_005, category: 5_499, name: "Tea", city: "Wuxi")
 
@@ -37,7 +38,9 @@ struct WalletOrderTests {
     @Test func bothLegsHaveOneMessageWhichMustFitThem() throws {
         let source = try submission()
         let destination = try #require(source.record.destinationLeg(in: 156))
-        func message(of record: Instruction) -> Message? { Message(bytes: source.bytes, of: record, key: key) }
+        func message(of record: Instruction) -> Message? {
+            Message(bytes: source.bytes, of: record, key: key, providers: providers)
+        }
         #expect(message(of: source.record) == source.message)
         let view = JSON.text(PaymentView(destination, nil, message: message(of: destination)))
         for part in [
@@ -54,6 +57,28 @@ struct WalletOrderTests {
             #expect(message(of: record) == nil && message(of: record.destinationLeg(in: 156)!) == nil)
         }
         #expect(message(of: source.record.destinationLeg(in: 392)!) == nil)
+    }
+
+    @Test func aStrangersPayoutGetsNoMessageOfASourceLeg() throws {
+        let source = try submission()
+        var forged = try #require(source.record.destinationLeg(in: 156))
+        forged.id = source.record.id.destinationLeg(by: ParticipantID(9))
+        #expect(forged.sourceLegID == source.record.id && forged.sourceLegID(ifPaidBy: providers) == nil)
+        #expect(Message(bytes: source.bytes, of: forged, key: key, providers: providers) == nil)
+    }
+
+    @Test func aCreditNamesOnlyTheMerchantThatItPays() throws {
+        let source = try submission()
+        let destination = try #require(source.record.destinationLeg(in: 156))
+        func isNamed(_ shop: Merchant?) throws -> Bool {
+            var message = try #require(Message(bytes: source.bytes, of: destination, key: key, providers: providers))
+            #expect(message.destination?.merchantID == self.shop.id)
+            message.checkMerchant(shop, paidBy: destination)
+            return JSON.text(PaymentView(destination, nil, message: message)).contains("merchant")
+        }
+        var (otherAccount, otherAcquirer) = (shop, shop)
+        (otherAccount.account, otherAcquirer.acquirer) = (7, ParticipantID(1))
+        #expect(try [shop, otherAccount, otherAcquirer, nil].map(isNamed) == [true, false, false, false])
     }
 
     @Test func anExchangeIsAcceptedOnlyWithItsDestinationLeg() throws {

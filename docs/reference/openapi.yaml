@@ -193,6 +193,7 @@ paths:
     get:
       operationId: getMessage
       summary: Read the message of a payment of which you are a party
+      description: The destination leg of an exchange has none of its own.
       responses:
         "200":
           description: The bytes that have this digest. Amount, currency and accounts fit the record.

@@ -8,7 +8,7 @@ import Text
 package final class RateFile: Sendable {
     private let path: String
     private let refused: @Sendable (String) -> Void
-    private let last = Mutex((stamp: [Int](), table: RateTable(), usedUntil: WallTime.zero))
+    private let last = Mutex((stamp: [Int](), table: RateTable(), usedUntil: WallTime.zero, refusal: String?.none))
 
     /// There are no rates until the file exists and is valid.
     ///
@@ -31,13 +31,22 @@ package final class RateFile: Sendable {
                     let table = try RateTable(csv: bytes)
                     // Without a rate, nothing was quoted.
                     if !last.table.rates.isEmpty { try table.check(continues: last.table, usedUntil: last.usedUntil) }
-                    last.table = table
+                    (last.table, last.refusal) = (table, nil)
                 } catch {
+                    last.refusal = "\(path): \(error)"
                     if last.stamp == stamp { refused("\(path): \(error)") }
                 }
             }
             last.usedUntil = max(last.usedUntil, time)
             return last.table
         }
+    }
+
+    /// Why the file's content is not in force. `nil` = it is.
+    ///
+    /// Each gateway looks every second, also while it quotes nothing. So all of them refuse a rate that comes late.
+    package func refusal(at time: WallTime) -> String? {
+        _ = table(at: time)
+        return last.withLock { $0.refusal }
     }
 }

@@ -86,7 +86,7 @@ final class FXProvider: Sendable {
                 // Others' payments move the cursors too. That is worth a sync only now and then.
                 let savesCursors = savedAt.duration(to: .now) >= .seconds(10)
                 if savesCursors { savedAt = .now }
-                let steps = try await commit(savesCursors: savesCursors)
+                let steps = try await commit(savesCursors: savesCursors, prunes: isLook)
                 for (sender, steps) in Dictionary(grouping: steps, by: { $0.record.authoriser ?? $0.record.id.debtor })
                 {
                     group.addTask { await self.send(steps, as: sender) }
@@ -117,7 +117,7 @@ final class FXProvider: Sendable {
         throw CancellationError()
     }
 
-    private func commit(savesCursors: Bool) async throws -> [ExchangeBook.Step] {
+    private func commit(savesCursors: Bool, prunes: Bool) async throws -> [ExchangeBook.Step] {
         let input = input.withLock { exchange(&$0, with: Input(cursors: $0.cursors, day: $0.day)) }
         let (now, today) = (Clocks.wall(), gateway.today)
         return try await worker.run { [currencies, rates] file in
@@ -132,7 +132,7 @@ final class FXProvider: Sendable {
                     try file.save(cursor: cursor.description, of: participant)
                 }
                 // This machine's clock may be wrong, and so may one shard's.
-                if savesCursors { try file.prune(on: min(today, input.day)) }
+                if prunes { try file.prune(on: min(today, input.day)) }
                 return try declines + book.takeSteps()
             }
         }
@@ -149,13 +149,7 @@ final class FXProvider: Sendable {
 
 extension FXProvider.Status {
     fileprivate init(_ file: ExchangeFile, currencies: some Sequence<UInt16>) throws {
-        self.init(isRunning: true, owed: Dictionary(currencies.map { ($0, 0) }) { $1 })
-        for state in Exchange.State.allCases where state.needsAttention {
-            try file.scan(state) { exchange in
-                if state == .owed, let debt = exchange.debt { owed[debt.currency, default: 0] += debt.amount }
-                since = [since, exchange.since].compactMap { $0 }.min()
-                return true
-            }
-        }
+        self.init(isRunning: true, since: try file.unresolvedSince())
+        for currency in currencies { owed[currency] = try file.owed(in: currency) }
     }
 }

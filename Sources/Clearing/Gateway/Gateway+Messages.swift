@@ -39,10 +39,9 @@ extension Gateway {
     func getMessage(_ call: Call) async throws -> HTTPResponse {
         let (id, digest) = (try call.id(), try call.digest())
         let payment = try await payment(id, seenBy: call.caller.participants, with: call.members.values.map(\.client))
+        // A destination leg has no message of its own, and that of its source leg has the payer's account and price.
         guard payment.message != nil, payment.record.messageDigest == digest,
-            let bytes = try await messages.get([
-                MessageKey(id: payment.record.sourceLegID ?? id.transaction, digest: digest)
-            ])[0]
+            let bytes = try await messages.get([MessageKey(id: id.transaction, digest: digest)])[0]
         else { throw Problem(.notFound, "the store has no message of this payment with this digest") }
         var response = HTTPResponse("", type: "application/json")
         response.body = ByteBuffer(bytes: bytes)

@@ -96,15 +96,24 @@ package final class Gateway: Sendable {
 
     /// Adds their messages to the lines. A message that does not fit its record counts as missing.
     func views(of lines: [FeedLine]) async throws -> [PaymentView] {
-        let keys = lines.compactMap { line in
-            line.payment.messageDigest.map { MessageKey(id: line.payment.sourceLegID ?? line.payment.id, digest: $0) }
+        let providers = exchange?.participants ?? []
+        let keys = lines.map(\.payment).compactMap { record in
+            record.messageDigest.map {
+                MessageKey(id: record.sourceLegID(ifPaidBy: providers) ?? record.id, digest: $0)
+            }
         }
         var rows = keys.isEmpty ? [] : try await messages.get(keys)[...]
-        return lines.map { line in
+        var (views, shops) = ([PaymentView](), [MerchantID: Merchant]())
+        for line in lines {
             let bytes = line.payment.messageDigest == nil ? nil : rows.removeFirst()
-            return PaymentView(
-                line.payment, line.decision, message: bytes.flatMap { Message(bytes: $0, of: line.payment, key: key) })
+            var message = bytes.flatMap { Message(bytes: $0, of: line.payment, key: key, providers: providers) }
+            if line.payment.sourceLegID != nil, let id = message?.destination?.merchantID {
+                if shops[id] == nil { shops[id] = try await reader.merchant(id) }
+                message?.checkMerchant(shops[id], paidBy: line.payment)
+            }
+            views.append(PaymentView(line.payment, line.decision, message: message))
         }
+        return views
     }
 
     /// Looks up a payment for some participants.

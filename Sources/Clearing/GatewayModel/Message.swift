@@ -111,14 +111,17 @@ package struct Message: Hashable, Sendable {
     ///
     /// The sender chooses both message and record. So each fact that both have is compared.
     ///
-    /// - Parameter bytes: for a destination leg, the message of its source leg.
-    package init?(bytes: [UInt8], of record: Instruction, key: AccountKey) {
+    /// - Parameters:
+    ///   - bytes: for a destination leg, the message of its source leg.
+    ///   - providers: the FX provider's participants.
+    package init?(bytes: [UInt8], of record: Instruction, key: AccountKey, providers: [ParticipantID] = []) {
         guard Digest(of: bytes) == record.messageDigest, var message = try? Message(json: bytes) else { return nil }
         func fits(_ party: Party?, _ participant: ParticipantID, _ token: UInt64) -> Bool {
             party?.participant ?? participant == participant
                 && party?.account.map { key.token(of: $0, at: participant) } ?? token == token
         }
-        if let source = record.sourceLegID {
+        let source = record.sourceLegID(ifPaidBy: providers)
+        if let source {
             guard message.id.transaction == source, message.destination?.currency == Money.letters(record.currency),
                 let currency = CurrencyCode(number: record.currency)
             else { return nil }
@@ -127,7 +130,7 @@ package struct Message: Hashable, Sendable {
             (message.debtor, message.iso20022) = (Party(name: message.debtor?.name), nil)
         }
         // The legs of an exchange have other fields in place of merchant and reference.
-        let delivered = record.sourceLegID == nil ? record.order?.amount : record.amount
+        let delivered = source == nil ? record.order?.amount : record.amount
         guard message.id.transaction == record.id, message.id.names(record), message.amount == record.amount,
             message.currency.number == record.currency, message.original?.transaction == record.refund?.original,
             message.destination?.amount == delivered.map({ "\($0)" }),
@@ -139,6 +142,20 @@ package struct Message: Hashable, Sendable {
         let paysMerchant = record.product == .payment && record.merchant != 0 || message.destination?.merchant != nil
         if paysMerchant, message.creditor?.account != nil { return nil }
         self = message
+    }
+
+    /// Drops the merchant of a destination leg, unless the leg credits that merchant. The payer has chosen both.
+    ///
+    /// - Parameter shop: the directory's entry for the merchant of the message.
+    package mutating func checkMerchant(_ shop: Merchant?, paidBy record: Instruction) {
+        if shop?.acquirer != record.creditor || shop?.account != record.creditorAccount { destination?.merchant = nil }
+    }
+}
+
+extension Instruction {
+    /// The source leg whose message this payment shares. Anybody can make a payout look like a destination leg.
+    package func sourceLegID(ifPaidBy providers: [ParticipantID]) -> TransactionID? {
+        providers.contains(id.debtor) ? sourceLegID : nil
     }
 }
 

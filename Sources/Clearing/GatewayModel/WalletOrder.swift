@@ -4,7 +4,9 @@ import TLS
 /// In the message of an exchange: what the payee gets. Neither leg has room for the merchant's number.
 package struct Destination: Hashable, Sendable, Encodable, RequestBody {
     let amount, currency: String
-    let merchant: String?
+    var merchant: String?
+
+    package var merchantID: MerchantID? { merchant.flatMap { UInt64($0) }.map { MerchantID($0) } }
 
     init(amount: UInt64, currency: CurrencyCode, merchant: MerchantID) {
         (self.amount, self.currency, self.merchant) = ("\(amount)", currency.letters, "\(merchant)")

@@ -6,17 +6,23 @@ import Glibc
 package final class ExchangeFile: ExchangeStore {
     /// A payment can be refunded for 30 days, and the provider may read the last refund some days later.
     package static let keptDays = UInt16(Limits.refundDays + 5)
+    /// If nothing was paid, nothing can be refunded. The cluster has forgotten the exchange by then.
+    private static let keptDaysWithoutPayment: UInt16 = 3
     private static let setUp = [
         "PRAGMA journal_mode = WAL", "PRAGMA synchronous = FULL", "PRAGMA journal_size_limit = 16777216",
         """
         CREATE TABLE IF NOT EXISTS exchanges (
-            id BLOB PRIMARY KEY, day INTEGER, state INTEGER, due INTEGER, delivery BLOB, body BLOB);
+            id BLOB PRIMARY KEY, day INTEGER, state INTEGER, due INTEGER, delivery BLOB, body BLOB,
+            since INTEGER, currency INTEGER, owed INTEGER, last_day INTEGER);
         CREATE INDEX IF NOT EXISTS by_state ON exchanges (state, day);
         CREATE INDEX IF NOT EXISTS by_due ON exchanges (due) WHERE due > 0;
         CREATE INDEX IF NOT EXISTS by_delivery ON exchanges (delivery);
+        CREATE INDEX IF NOT EXISTS by_since ON exchanges (since) WHERE since > 0;
+        CREATE INDEX IF NOT EXISTS by_debt ON exchanges (currency, owed) WHERE owed > 0;
+        CREATE INDEX IF NOT EXISTS by_last_day ON exchanges (last_day) WHERE last_day > 0;
         CREATE TABLE IF NOT EXISTS refunds (
-            position INTEGER PRIMARY KEY, id BLOB UNIQUE, original BLOB, day INTEGER, record BLOB);
-        CREATE INDEX IF NOT EXISTS by_original ON refunds (original);
+            position INTEGER PRIMARY KEY, id BLOB UNIQUE, original BLOB, debtor INTEGER, day INTEGER, record BLOB);
+        CREATE INDEX IF NOT EXISTS by_original ON refunds (original, debtor);
         CREATE INDEX IF NOT EXISTS by_day ON refunds (day);
         CREATE TABLE IF NOT EXISTS cursors (participant INTEGER PRIMARY KEY, cursor BLOB)
         """,
@@ -91,26 +97,40 @@ package final class ExchangeFile: ExchangeStore {
 
     package func save(_ exchange: Exchange) throws {
         let leg = exchange.destinationLeg.flatMap { $0.outcome == .reserved || $0.outcome == .accepted ? $0 : nil }
-        try database.run(
-            "INSERT OR REPLACE INTO exchanges VALUES ($1, $2, $3, $4, $5, $6)", exchange.id.key,
-            Value(exchange.id.day.rawValue), Value(exchange.state.rawValue), Value(exchange.due?.rawValue ?? 0),
-            leg?.payment.id.key ?? Value(0), .bytes(exchange.bytes))
+        let debt = exchange.state == .owed ? exchange.debt : nil
+        let isOver = exchange.due == nil && [.done, .failed].contains(exchange.state)
+        let wasPaid = exchange.sourceLeg?.outcome == .accepted || leg != nil
+        let lastDay = Int(exchange.id.day.rawValue) + Int(wasPaid ? Self.keptDays : Self.keptDaysWithoutPayment)
+        let row: [Value] = [
+            exchange.id.key, Value(exchange.id.day.rawValue), Value(exchange.state.rawValue),
+            Value(exchange.due?.rawValue ?? 0), leg?.payment.id.key ?? Value(0), .bytes(exchange.bytes),
+            Value(exchange.since?.rawValue ?? 0), Value(debt?.currency ?? 0), Value(debt?.amount ?? 0),
+            Value(isOver ? lastDay : 0),
+        ]
+        _ = try database.run("INSERT OR REPLACE INTO exchanges VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)", row)
     }
 
     package func remove(_ id: TransactionID) throws { try database.run("DELETE FROM exchanges WHERE id = $1", id.key) }
 
-    package func refunds(of payment: TransactionID) throws -> [Instruction] {
-        try database.run("SELECT record FROM refunds WHERE original = $1 ORDER BY position", payment.key).map { row in
-            guard row[0].bytes.count == Instruction.size else { throw StoreError("\(path) is damaged") }
-            return row[0].bytes.withUnsafeBytes { $0.loadUnaligned(as: Instruction.self) }
+    package func refund(of payment: Instruction, after position: UInt64) throws -> (
+        position: UInt64, record: Instruction
+    )? {
+        try database.run(
+            """
+            SELECT position, record FROM refunds WHERE original = $1 AND debtor = $2 AND position > $3
+            ORDER BY position LIMIT 1
+            """, payment.id.key, Value(payment.creditor.rawValue), Value(position)
+        ).first.map { row in
+            guard row[1].bytes.count == Instruction.size else { throw StoreError("\(path) is damaged") }
+            return (row[0].integer, row[1].bytes.withUnsafeBytes { $0.loadUnaligned(as: Instruction.self) })
         }
     }
 
     package func add(_ refund: Instruction, of payment: TransactionID) throws -> Bool {
         try !database.run(
-            "INSERT OR IGNORE INTO refunds VALUES (NULL, $1, $2, $3, $4) RETURNING position", refund.id.key,
-            payment.key,
-            Value(refund.id.day.rawValue), .bytes(refund.withBytes(Array.init))
+            "INSERT OR IGNORE INTO refunds VALUES (NULL, $1, $2, $3, $4, $5) RETURNING position", refund.id.key,
+            payment.key, Value(refund.id.debtor.rawValue), Value(refund.id.day.rawValue),
+            .bytes(refund.withBytes(Array.init))
         ).isEmpty
     }
 
@@ -118,17 +138,16 @@ package final class ExchangeFile: ExchangeStore {
     ///
     /// - Parameter day: a business day that the cluster has opened.
     package func prune(on day: BusinessDay) throws {
-        let first = Value(day.before(Self.keptDays).rawValue)
         try database.run(
             """
             DELETE FROM exchanges WHERE rowid IN (
-                SELECT rowid FROM exchanges WHERE state IN ($1, $2) AND day < $3 AND due = 0 LIMIT 5000)
-            """, Value(Exchange.State.done.rawValue), Value(Exchange.State.failed.rawValue), first)
+                SELECT rowid FROM exchanges WHERE last_day > 0 AND last_day < $1 LIMIT 5000)
+            """, Value(day.rawValue))
         try database.run(
             """
             DELETE FROM refunds WHERE day < $1
             AND NOT EXISTS (SELECT 1 FROM exchanges WHERE id = original OR delivery = original)
-            """, first)
+            """, Value(day.before(Self.keptDays).rawValue))
     }
 
     // MARK: - Cursors and listings
@@ -145,6 +164,18 @@ package final class ExchangeFile: ExchangeStore {
 
     package func count(_ state: Exchange.State) throws -> Int {
         Int(try database.run("SELECT count(*) FROM exchanges WHERE state = $1", Value(state.rawValue))[0][0].integer)
+    }
+
+    /// What the provider owes in this currency, in minor units.
+    package func owed(in currency: UInt16) throws -> UInt64 {
+        try database.run("SELECT sum(owed) FROM exchanges WHERE owed > 0 AND currency = $1", Value(currency))[0][0]
+            .integer
+    }
+
+    /// Since when the oldest exchange needs attention. `nil` = none does.
+    package func unresolvedSince() throws -> WallTime? {
+        try database.run("SELECT since FROM exchanges WHERE since > 0 ORDER BY since LIMIT 1").first
+            .map { WallTime(rawValue: $0[0].integer) }
     }
 
     /// Calls `body` with the exchanges of a state, oldest first, until it returns `false`.

@@ -15,12 +15,14 @@ extension Exchange {
         write(Self.format)
         for word in [id.parties, id.dayAndSequence, due?.rawValue, since?.rawValue] { write(word ?? 0) }
         write(closed)
+        for word in [passedOn.position, passedOn.sum] { write(word) }
         for byte in [declineReason?.rawValue, blocker?.rawValue, tries] { write(byte ?? 0) }
         for leg in [sourceLeg, destinationLeg] {
             write(record: leg?.payment)
             guard let leg else { continue }
             write(leg.outcome?.rawValue ?? 0)
-            for word in [leg.decidedAt.rawValue, leg.refunded] { write(word) }
+            for word in [leg.decidedAt.rawValue, leg.refunded, leg.counted] { write(word) }
+            write(leg.refundDay.rawValue)
         }
         write(record: repayment?.record)
         if let repayment {
@@ -45,13 +47,16 @@ extension Exchange {
         }
         func leg() throws -> Leg? {
             try record().map {
-                try Leg(payment: $0, outcome: outcome(), decidedAt: reader.id(), refunded: reader.u64())
+                try Leg(
+                    payment: $0, outcome: outcome(), decidedAt: reader.id(), refunded: reader.u64(),
+                    counted: reader.u64(), refundDay: reader.id())
             }
         }
         let format = try reader.u8()
         guard format == Self.format else { throw WireError.invalid(field: "exchange format", value: UInt64(format)) }
         self.init(try id())
         (due, since, closed) = try (time(), time(), Int64(bitPattern: reader.u64()))
+        passedOn = try (reader.u64(), reader.u64())
         (declineReason, blocker, tries) = try (outcome(), Blocker(rawValue: reader.u8()), reader.u8())
         (sourceLeg, destinationLeg) = try (leg(), leg())
         repayment = try record().map {

@@ -40,6 +40,9 @@ package struct Exchange: Sendable {
         var decidedAt = WallTime.zero
         /// How much of it was refunded.
         package internal(set) var refunded: UInt64 = 0
+        /// The store's position of the last refund that `refunded` counts, and the latest business day of them all.
+        var counted: UInt64 = 0
+        var refundDay = BusinessDay.none
 
         /// How much of it the creditor has.
         var rest: UInt64 { outcome == .accepted ? payment.amount - min(refunded, payment.amount) : 0 }
@@ -63,6 +66,8 @@ package struct Exchange: Sendable {
     package internal(set) var blocker: Blocker?
     /// The last try to give the payer money back, until it is accepted.
     var repayment: Repayment?
+    /// The payee's refunds for which nothing is owed any more: the store's position of the last, and their sum.
+    var passedOn: (position: UInt64, sum: UInt64) = (0, 0)
     /// What operators have closed, in the payer's currency: positive if the provider has owed it.
     var closed: Int64 = 0
     /// The next step comes no earlier. `nil` = only a notification leads to one.
@@ -99,11 +104,8 @@ package struct Exchange: Sendable {
 
     /// The record to send now; `nil` = none. It follows from outcomes that never change, so it is idempotent.
     ///
-    /// - Parameters:
-    ///   - refunds: the payee's refunds, in log order.
-    ///   - day: that of the provider's last refund. The payee's next one may have waited for days behind it.
-    mutating func takeStep(at time: WallTime, refunds: [Instruction], from day: BusinessDay) -> Instruction? {
-        let record = blocker == nil ? step(at: time, refunds, day) : nil
+    mutating func takeStep(at time: WallTime, store: any ExchangeStore) throws -> Instruction? {
+        let record = blocker == nil ? try step(at: time, store) : nil
         // The backoff grows to about a minute: a suspended payer may get no refund for days.
         let retry = record.map { _ in WallTime(rawValue: time.rawValue + 1_000_000 << min(tries, 6)) }
         let deadline = (sourceLeg ?? destinationLeg).flatMap { $0.outcome == .reserved ? $0.deadline : nil }
@@ -112,7 +114,7 @@ package struct Exchange: Sendable {
         return record
     }
 
-    private mutating func step(at time: WallTime, _ refunds: [Instruction], _ day: BusinessDay) -> Instruction? {
+    private mutating func step(at time: WallTime, _ store: any ExchangeStore) throws -> Instruction? {
         guard let destination = destinationLeg else { return nil }
         guard let source = sourceLeg else {
             let isLate = destination.outcome == .reserved && time >= destination.deadline
@@ -129,24 +131,25 @@ package struct Exchange: Sendable {
         case (.accepted, .reserved): return destination.payment.accepting
         case (_, .reserved): return destination.payment.rejecting(.debitDeclined)
         case (.accepted, .accepted):
-            var kept = destination.payment.amount
-            for refund in refunds {
-                kept -= min(refund.amount, kept)
-                if let record = repay(because: refund.id, delivered: kept, from: day) { return record }
+            while let (position, refund) = try store.refund(of: destination.payment, after: passedOn.position) {
+                let sum = min(passedOn.sum + refund.amount, destination.payment.amount)
+                if let record = repay(because: refund.id, delivered: destination.payment.amount - sum) { return record }
+                passedOn = (position, sum)
             }
             return nil
-        case (.accepted, _): return repay(because: destination.payment.id, delivered: 0, from: day)
+        case (.accepted, _): return repay(because: destination.payment.id, delivered: 0)
         default: return nil
         }
     }
 
     /// - Parameter cause: the payee's refund, or the destination leg that has failed.
-    private mutating func repay(because cause: TransactionID, delivered: UInt64, from day: BusinessDay) -> Instruction?
-    {
+    private mutating func repay(because cause: TransactionID, delivered: UInt64) -> Instruction? {
         // It may still be accepted, so no other one is sent.
         if let repayment, repayment.rejection == nil { return repayment.record }
         guard let source = sourceLeg?.payment, let debt = debt(delivered: delivered), debt.debtor == source.creditor
         else { return nil }
+        // The payee's refund may have waited for days behind the provider's last one.
+        let day = sourceLeg?.refundDay ?? .none
         repayment = Repayment(debt.amount, of: source, because: cause, from: day, after: repayment)
         return repayment?.record
     }

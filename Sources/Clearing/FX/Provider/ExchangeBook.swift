@@ -11,8 +11,10 @@ package protocol ExchangeStore {
     func exchanges(dueAt time: WallTime) throws -> [Exchange]
     func save(_ exchange: Exchange) throws
     func remove(_ id: TransactionID) throws
-    /// In the order in which they were added.
-    func refunds(of payment: TransactionID) throws -> [Instruction]
+    /// The next refund, in the order in which they were added. Positions begin at 1.
+    ///
+    /// Anybody may call a payment a refund. Only those of the payment's creditor count.
+    func refund(of payment: Instruction, after position: UInt64) throws -> (position: UInt64, record: Instruction)?
     /// Returns `false` if it has this refund already.
     func add(_ refund: Instruction, of payment: TransactionID) throws -> Bool
 }
@@ -49,8 +51,7 @@ package struct ExchangeBook {
     package func takeSteps() throws -> [Step] {
         try store.exchanges(dueAt: now).compactMap { exchange in
             var exchange = exchange
-            let day = try refunds(of: exchange.sourceLeg).map(\.id.day).max() ?? .none
-            let record = exchange.takeStep(at: now, refunds: try refunds(of: exchange.destinationLeg), from: day)
+            let record = try exchange.takeStep(at: now, store: store)
             try store.save(exchange)
             return record.map { Step(exchange: exchange.id, record: $0) }
         }
@@ -173,18 +174,16 @@ package struct ExchangeBook {
         try save(entry)
     }
 
-    /// Anybody may call a payment a refund. Only those of the leg's creditor count.
-    private func refunds(of leg: Exchange.Leg?) throws -> [Instruction] {
-        guard let leg, leg.outcome == .accepted else { return [] }
-        return try store.refunds(of: leg.payment.id).filter { $0.id.debtor == leg.payment.creditor }
-    }
-
     /// Something has changed, so the exchange may need a step at once.
     private func save(_ changed: Exchange) throws {
         var exchange = changed
-        for leg in [\Exchange.sourceLeg, \.destinationLeg] {
-            let sum = try refunds(of: exchange[keyPath: leg]).reduce(0) { $0 + $1.amount }
-            exchange[keyPath: leg]?.refunded = sum
+        for key in [\Exchange.sourceLeg, \.destinationLeg] {
+            guard var leg = exchange[keyPath: key], leg.outcome == .accepted else { continue }
+            while let (position, refund) = try store.refund(of: leg.payment, after: leg.counted) {
+                leg.refunded += refund.amount
+                (leg.counted, leg.refundDay) = (position, max(leg.refundDay, refund.id.day))
+            }
+            exchange[keyPath: key] = leg
         }
         (exchange.due, exchange.tries) = (now, 0)
         exchange.since = exchange.state.needsAttention ? exchange.since ?? now : nil

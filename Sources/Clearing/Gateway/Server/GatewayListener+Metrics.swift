@@ -33,7 +33,8 @@ extension GatewayListener {
                 page.add(Double(listener.handshakeCount) / Double(listener.limits.handshakes), "handshakes")
             },
             Meter(
-                "suanpan_gateway_check_failing", "1 while the gateway cannot use its store, cluster or certificates.",
+                "suanpan_gateway_check_failing",
+                "1 while the gateway cannot use its store, cluster, certificates or rates.",
                 by: ["check"]
             ) { for (check, failure) in $0.checks { $1.add(failure == nil ? 0 : 1, "\(check)") } },
             Meter("suanpan_gateway_store_errors_total", "Failed operations of the message store.") {
@@ -98,7 +99,7 @@ package enum GatewayEvent: String, CaseIterable {
         case .certificatesChanged: (.info, "the gateway uses changed certificate files")
         case .participantsChanged: (.info, "the gateway uses the changed gateway.yaml")
         case .participantsKept: (.warning, "the gateway cannot use gateway.yaml, and keeps its participants")
-        case .checkFailed: (.error, "the gateway cannot use its store, its cluster or its changed certificate files")
+        case .checkFailed: (.error, "the gateway cannot use its store, its cluster, or changed certificates or rates")
         case .checkPassed: (.info, "a check of the gateway passes again")
         case .jobFailed: (.warning, "a background job of the gateway has failed, and starts again")
         case .statementDiffers: (.error, "the inbox differs from a closed report: delete it, and run the audit")

@@ -115,6 +115,7 @@ package final class GatewayServer: Sendable {
             switch check {
             case .store: try await service.checkStore()
             case .cluster: try await service.checkCluster()
+            case .rates: try service.checkRates()
             case .certificates:
                 let files = try await NIOThreadPool.singleton.runIfActive(credentials)
                 try await loop.submit { try listener.value.use(files) }.get()

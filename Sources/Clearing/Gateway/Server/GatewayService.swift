@@ -7,12 +7,13 @@ import SuanpanClient
 /// What a `GatewayServer` needs of a gateway. With the defaults, a test runs a server without cluster and store.
 package struct GatewayService: Sendable {
     /// What the server checks every second.
-    enum Check: CaseIterable { case store, cluster, certificates }
+    enum Check: CaseIterable { case store, cluster, certificates, rates }
 
     package var respond: @Sendable (HTTPRequest, Authority) async -> HTTPResponse
     package var bodyLimit: @Sendable (HTTPRequestHead) -> Int = Gateway.bodyLimit
     package var checkStore: @Sendable () async throws -> Void = {}
     var checkCluster: @Sendable () async throws -> Void = {}
+    var checkRates: @Sendable () throws -> Void = {}
     var follow: @Sendable () async -> Void = {}
     var storeErrors: @Sendable () -> Int = { 0 }
     var inboxLag: @Sendable () -> Double = { 0 }
@@ -25,6 +26,7 @@ package struct GatewayService: Sendable {
         respond = gateway.respond
         checkStore = gateway.messages.check
         checkCluster = gateway.checkCluster
+        checkRates = gateway.checkRates
         follow = gateway.follow
         inboxLag = { gateway.inboxLag }
         provider = { gateway.exchange == nil ? nil : gateway.provider.withLock { $0 } }
@@ -33,6 +35,10 @@ package struct GatewayService: Sendable {
 }
 
 extension Gateway {
+    fileprivate func checkRates() throws {
+        if let reason = exchange?.rates.refusal(at: Clocks.wall()) { throw Problem(.unavailable, reason) }
+    }
+
     fileprivate func checkCluster() async throws {
         let silent = try await reader.windowStatuses().filter { $0.reply == nil }.map { "\($0.shard)" }
         guard !silent.isEmpty else { return }

@@ -22,7 +22,8 @@ struct ExchangeList: AsyncParsableCommand {
             failed: nothing was paid, or everything was refunded.
 
             The command reads the provider's file, so run it on that machine. It shows what the provider has read from \
-            the cluster. The first three states stay until they are resolved, and the others for 35 days.
+            the cluster. The first three states stay until they are resolved, and the others for 35 days, or for 3 \
+            if nothing was paid.
 
             Exit codes: 0 nothing is owed, unpaid or in doubt, 1 something is.
 
