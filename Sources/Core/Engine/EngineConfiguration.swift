@@ -18,6 +18,8 @@ package struct EngineConfiguration: Sendable {
     /// The maximum number of records in an entry. A single request may exceed it. Tests use a small value, so that
     /// entries must wait for the pipeline.
     package var entryRecords = Limits.maximumRecords
+    /// How long a restart of credits waits for the confirmation of what is in flight. Some tests do not wait.
+    package var creditRestartWait = MonotonicTime.Span.seconds(1)
     /// Number of snapshot bytes in one frame.
     package var snapshotChunkBytes = 512 << 10
     /// The maximum size of old entries in one reply to a peer. The first entry may exceed it.

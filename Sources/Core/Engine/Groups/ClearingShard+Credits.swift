@@ -95,12 +95,12 @@ extension ClearingShard {
     }
 
     /// An operator requests a restart of the credit stream to another shard. The request waits for a moment, until the
-    /// destination has confirmed what is in flight. Otherwise these credits could be booked in another window.
-    func restartCredits(to destination: ShardID, ticket: UInt64?, now: MonotonicTime) {
+    /// destination has confirmed what is in flight. Otherwise these credits are taken back and given again.
+    func restartCredits(to destination: ShardID, ticket: UInt64?, by due: MonotonicTime) {
         let slot = Int(destination.rawValue)
         if let ticket, !outgoing[slot].tickets.insert(ticket).inserted { return }
         // No batches are closed while a restart waits. So another request must not make it wait longer.
-        if outgoing[slot].restartDue == nil { outgoing[slot].restartDue = now + .seconds(1) }
+        if outgoing[slot].restartDue == nil { outgoing[slot].restartDue = due }
         isQuiet = false
     }
 

@@ -36,7 +36,7 @@ extension Engine {
                 .unknownShard, message: "no credits go from shard \(group.shard) to shard \(destination)")
         }
         guard source.isReady else { return nil }
-        source.restartCredits(to: destination, ticket: ticket, now: now)
+        source.restartCredits(to: destination, ticket: ticket, by: now + configuration.creditRestartWait)
         return OperateReply(source.hasCommittedRestarts(to: destination) ? .done : .started)
     }
 

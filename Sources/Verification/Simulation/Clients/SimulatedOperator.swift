@@ -213,31 +213,9 @@ extension World {
         let shards = UInt64(parameters.shards)
         let place = simulatedOperator.random.below(shards)
         let other = (place + 1 + simulatedOperator.random.below(shards - 1)) % shards
+        let (source, destination) = (ShardID(UInt16(place + 1)), ShardID(UInt16(other + 1)))
         checker.restartsCredits()
-        let drawn = [(source: ShardID(UInt16(place + 1)), destination: ShardID(UInt16(other + 1)))]
-        for stream in drawn + unconfirmedStreams {
-            order(OperateRequest(.restartCredits(source: stream.source, destination: stream.destination)))
-        }
-    }
-
-    /// The streams with credits that the destination has applied, while the source has no confirmation. A restart is
-    /// hardest then.
-    private var unconfirmedStreams: [(source: ShardID, destination: ShardID)] {
-        let shards = (1...parameters.shards).map { ShardID(UInt16($0)) }
-        var newest: [[ShardID]: (applied: BatchNumber, confirmed: BatchNumber)] = [:]
-        for engine in machines.compactMap(\.engine) {
-            for shard in shards {
-                engine.forEachStream(of: shard) { other, stream in
-                    let (into, from) = (
-                        newest[[other, shard]] ?? (.zero, .zero), newest[[shard, other]] ?? (.zero, .zero)
-                    )
-                    newest[[other, shard]] = (max(into.applied, stream.applied.number), into.confirmed)
-                    newest[[shard, other]] = (from.applied, max(from.confirmed, stream.confirmed))
-                }
-            }
-        }
-        return newest.filter { $0.value.applied > $0.value.confirmed }.keys
-            .sorted { $0.lexicographicallyPrecedes($1) }.map { ($0[0], $0[1]) }
+        order(OperateRequest(.restartCredits(source: source, destination: destination)))
     }
 
     private func takeIn(_ machine: Machine) {

@@ -20,6 +20,8 @@ extension World {
             replica: machine.replica, topology: topology, seed: seed, secret: ClusterSecret(using: &secretRandom),
             logOptions: parameters.logOptions, ledgerOptions: parameters.ledgerOptions)
         configuration.entryRecords = parameters.entryRecords
+        // So restarts meet credits that are applied and not confirmed, which is rare otherwise.
+        if parameters.seed % 3 > 0 { configuration.creditRestartWait = .zero }
         configuration.snapshotChunkBytes = parameters.snapshotChunk
         configuration.repairReplyBytes = parameters.snapshotChunk
         configuration.checkpointLagSegments = parameters.checkpointLagSegments
