@@ -96,11 +96,14 @@ let package = Package(
         systemLibrary("Clearing/CLibXML2", pkgConfig: "libxml-2.0", apt: "libxml2-dev"),
         systemLibrary("Clearing/CQREncode", pkgConfig: "libqrencode", apt: "libqrencode-dev"),
         systemLibrary("Clearing/CSQLite", pkgConfig: "sqlite3", apt: "libsqlite3-dev"),
+        library("Clearing/FX", ["Client", "Text"]),
         library("Clearing/Settlement", ["Client", "Ledger", "Text"]),
         library("Clearing/Codes", ["CQREncode", "TLS", "Text"]),
-        library("Clearing/GatewayStore", ["CLibPQ", "CSQLite", "TLS"]),
         library("Clearing/GatewayModel", ["Codes"]),
+        library("Clearing/GatewayStore", ["CLibPQ", "CSQLite", "FX", "TLS"]),
         library("Clearing/ISO20022", ["CLibXML2", "Settlement", "TLS"]),
+        library("Clearing/Oversight", ["Embedded", "Reports", "SuanpanClient", "Subprocess", "SystemPackage"]),
+        library("Clearing/Cards", ["GatewayStore", "HTTP", "Meters", "SuanpanClient", "DequeModule", "Logging"]),
         library(
             "Clearing/Gateway",
             [
@@ -124,7 +127,7 @@ let package = Package(
         library(
             "Tools/LocalCluster",
             [
-                "Codes", "CommandSupport", "Faults", "HTTP", "LogStore", "Settlement", "SuanpanClient",
+                "Codes", "CommandSupport", "FX", "Faults", "HTTP", "LogStore", "Settlement", "SuanpanClient",
                 "AsyncAlgorithms", "ServiceLifecycle", "Subprocess", "SystemPackage",
             ]),
         library("Tools/Admin", ["LocalCluster"]),
@@ -132,7 +135,10 @@ let package = Package(
         library("Tools/Experiments", ["Audit", "Embedded", "LocalCluster", "Reports", "Workload"]),
         library(
             "Tools/Commands",
-            ["Admin", "Console", "Experiments", "Gateway", "Node", "Participants", "ArgumentParser", "UnixSignals"]),
+            [
+                "Admin", "Cards", "Console", "Experiments", "Gateway", "Node", "Oversight", "Participants",
+                "ArgumentParser", "UnixSignals",
+            ]),
         program("Tools/suanpan", ["Commands"]),
 
         example("Bank"),
@@ -142,6 +148,7 @@ let package = Package(
         .target(name: "TestKit", dependencies: modules(["Engine"]), path: "Tests/TestKit", swiftSettings: strict),
         // Two suites run thousands of random histories, and are optimised for that. ClusterTests starts real processes.
         tests("AuditTests", ["Audit", "TestKit"]),
+        tests("CardsTests", ["Cards"]),
         tests("ClearingModelTests", ["ClearingModel"]),
         tests("ClientTests", ["Client", "TestKit"]),
         tests("ClusterTests", ["Node", "SuanpanClient", "Yams"]),
@@ -151,6 +158,7 @@ let package = Package(
         tests("EmbeddedTests", ["Embedded"]),
         tests("EngineTests", ["Client", "TestKit"]),
         tests("ExperimentsTests", ["Experiments", "TestKit"]),
+        tests("FXTests", ["FX"]),
         tests("FaultsTests", ["Faults"]),
         tests("GatewayModelTests", ["GatewayModel"]),
         tests("GatewayStoreTests", ["GatewayStore", "TestKit"]),
@@ -160,10 +168,11 @@ let package = Package(
         tests("LedgerTests", ["TestKit"]),
         tests("LocalClusterTests", ["LocalCluster"]),
         tests("LogStoreTests", ["TestKit"], settings: strict),
-        tests("MonitoringTests", ["Gateway", "Node", "Yams"]),
+        tests("MonitoringTests", ["Cards", "Gateway", "Node", "Yams"]),
         tests("NodeTests", ["Node", "TestKit"]),
+        tests("OversightTests", ["Oversight", "Settlement"]),
         tests("RaftTests", ["Raft"], resources: [.copy("Scripts")], settings: strict),
-        tests("SettlementTests", ["Participants"]),
+        tests("SettlementTests", ["ISO20022"]),
         tests("SimulationTests", ["Simulation", "TestKit"]),
         tests("TLSTests", ["TLS", "NIOEmbedded"]),
         tests("TextTests", ["Text"]),

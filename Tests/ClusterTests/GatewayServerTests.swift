@@ -32,8 +32,8 @@ extension RealProcesses {
         let huge = try cluster.file("huge", "")
         #expect(truncate(huge, 100 << 20) == 0)
         #expect(try curl(as: 3001, "/v1/payments/1", "-T", huge).wait().out.hasSuffix(" 413 0"))
-        let unasked = try curl(as: 3001, "/v1/payments/1", "-T", huge, "-H", "Expect:").wait()
-        #expect(unasked.out.contains("\"code\":\"tooLarge\""), "\(unasked)")
+        let unannounced = try curl(as: 3001, "/v1/payments/1", "-T", huge, "-H", "Expect:").wait()
+        #expect(unannounced.out.contains("\"code\":\"tooLarge\""), "\(unannounced)")
 
         // Four batches that never arrive use up their caller's share, and nothing else.
         let slow = try (0..<4).map { _ in try curl(as: 3001, "/v1/batches", "-H", "Content-Length: 9999", "-d", "x") }

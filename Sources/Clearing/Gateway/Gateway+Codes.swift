@@ -32,7 +32,7 @@ extension Gateway {
     {
         guard let bill = code?.bill(paidBy: unclaimed.record) else { return unclaimed }
         do {
-            let claimed = try await client.claim(bill, for: unclaimed.record, patience: min(wait, .seconds(2)))
+            let claimed = try await client.claim(bill, for: unclaimed.record, timeout: min(wait, .seconds(2)))
             return try Submission(claimed, unclaimed.message, key: key)
         } catch let refusal as BillRefusal {
             // The caller is no party of the other payment, so it does not get its id.

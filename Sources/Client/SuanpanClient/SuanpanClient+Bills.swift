@@ -9,10 +9,10 @@ extension SuanpanClient {
 
     /// Claims a bill for a payment. The same payment may claim it again, and gets the same deadline.
     ///
-    /// - Parameter patience: how long to wait for another wallet's payment to end.
+    /// - Parameter timeout: how long to wait for another wallet's payment to end.
     /// - Returns: the payment with the claim's deadline. Send exactly this one.
     /// - Throws: `BillRefusal` if the payment has no outcome and must not be sent, or ``ClientError``.
-    package func claim(_ bill: Bill, for payment: Instruction, patience: Duration) async throws -> Instruction {
+    package func claim(_ bill: Bill, for payment: Instruction, timeout: Duration) async throws -> Instruction {
         // Its claim would block the bill until that day.
         if payment.id.day > topology.calendar.day(at: Clocks.wall()),
             payment.id.day > (try await payableDay(of: topology.slots.route(payment.id)))
@@ -20,7 +20,7 @@ extension SuanpanClient {
             throw BillRefusal.wrongDay
         }
         let hold = min(Self.billHold + min(payment.timeoutOrReason, Limits.longestTimeout), Limits.longestTimeout)
-        let end = ContinuousClock.now + patience
+        let end = ContinuousClock.now + timeout
         var claimed = payment
         while true {
             do {

@@ -69,7 +69,7 @@ struct QRPay: PaymentRetry {
         if let bill = code.bill(paidBy: payment) {
             Terminal.note("\(id)  claiming the bill")
             do {
-                payment = try await client.claim(bill, for: payment, patience: min(wait.duration, .seconds(2)))
+                payment = try await client.claim(bill, for: payment, timeout: min(wait.duration, .seconds(2)))
             } catch let refusal as BillRefusal {
                 throw NotPaid("nothing was paid now, because \(refusal)")
             } catch {
