@@ -158,7 +158,7 @@ let package = Package(
         tests("EmbeddedTests", ["Embedded"]),
         tests("EngineTests", ["Client", "TestKit"]),
         tests("ExperimentsTests", ["Experiments", "TestKit"]),
-        tests("FXTests", ["FX"]),
+        tests("FXTests", ["GatewayStore", "TestKit"]),
         tests("FaultsTests", ["Faults"]),
         tests("GatewayModelTests", ["GatewayModel"]),
         tests("GatewayStoreTests", ["GatewayStore", "TestKit"]),

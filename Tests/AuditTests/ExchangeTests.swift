@@ -47,8 +47,8 @@ struct ExchangeTests {
 
         // The shop gives back a quarter, and then the provider gives back everything.
         #expect(decide(.refund(250, of: destinationLeg, id: id(destinationLeg.creditor))) == .accepted)
-        #expect(debts() == ["participant 902 owes CNY 19.38 to participant \(payer)"])
+        #expect(debts() == ["participant 902 owes CNY 19.37 to participant \(payer)"])
         #expect(decide(.refund(7_750, of: sourceLeg, id: id(sourceLeg.creditor))) == .accepted)
-        #expect(debts() == ["participant \(payer) owes CNY 58.12 to participant 902"])
+        #expect(debts() == ["participant \(payer) owes CNY 58.13 to participant 902"])
     }
 }

@@ -14,7 +14,7 @@ struct GoldenBytesTests {
         0xD44A_F59C, 0x95A9_DCB2,
     ]
 
-    @Test("each message has the bytes of protocol version 3")
+    @Test("each message has the bytes of protocol version 4")
     func messages() {
         let messages = Samples.all
         #expect(messages.count == Self.checksums.count)

@@ -209,6 +209,9 @@ public struct ReportReply: ClientMessage, Hashable {
     /// The shard's window state: the windows in the header of its last entry, and the last window that it has closed.
     public var windows: WindowState
     public var closed: WindowID
+    /// The ordinal of the shard's next record. All outcomes of closed windows come before it. Only operators and
+    /// regulators get it; others get 0.
+    public var next = Ordinal(0)
     /// The shards whose credits are missing, so that the first window that is not closed cannot close.
     public var waitsFor: [ShardID]
     /// The hash of the whole report, also if this is only a page of it.
@@ -237,6 +240,7 @@ public struct ReportReply: ClientMessage, Hashable {
         try coder.field(&windows.open)
         try coder.field(&windows.settled)
         try coder.field(&closed)
+        try coder.field(&next)
         try coder.ids(&waitsFor, "missing shards", atMost: Limits.maximumShards)
         try coder.field(&hash)
         try coder.list(&rows, "settlement rows", atMost: Self.maximumRows)

@@ -125,8 +125,8 @@ package final class Exporter: Sendable {
                     needsEnd = false
                 }
                 let known = writer.checked + UInt32(closed.reduce(0) { $0 + $1.reports.count })
-                let reports = try await reports(after: known, through: last ?? .max)
-                if !reports.isEmpty { closed.append((reports, try await logEnds())) }
+                let (reports, reportsEnd) = try await reports(after: known, through: last ?? .max)
+                if !reports.isEmpty { closed.append((reports, reportsEnd)) }
                 shared.withLock { [wanted = closed.first?.end ?? end] in $0.wanted = wanted }
                 let ready = closed.prefix { covers(writer.cursor, $0.end) }
                 if !ready.isEmpty {
@@ -146,8 +146,7 @@ package final class Exporter: Sendable {
                 failures += 1
                 // Somebody waits for an export with a goal, so it must end if the cluster is down.
                 if goal != nil, failures == 3 { throw error }
-                // One failure is usual: after a change of leader, the client reports a probe's refusal as unknown.
-                if failures == 2 { emit(.waiting("\(error)")) }
+                if failures == 1 { emit(.waiting("\(error)")) }
             }
             try await Task.sleep(for: .milliseconds(250))
         }
@@ -173,35 +172,29 @@ package final class Exporter: Sendable {
         }
     }
 
-    /// The reports of the next windows that all shards have closed. `nil` = a shard has forgotten it.
-    private func reports(after known: UInt32, through last: UInt32) async throws -> [[SettlementRow]?] {
+    /// The reports of the next windows that all shards have closed. `nil` = a shard has forgotten it. None of
+    /// their outcomes is behind the cursor.
+    private func reports(after known: UInt32, through last: UInt32) async throws -> ([[SettlementRow]?], FeedCursor) {
         let last = min(last, try await client.windows().open.rawValue - 1, known + Self.windowsOfOneCheck)
         var reports: [[SettlementRow]?] = []
+        var end = FeedCursor.start(of: client.topology)
         for window in stride(from: known + 1, through: last, by: 1) {
             var rows: [SettlementRow]? = []
             for shard in client.clearingShards {
                 let report = try await client.report(of: shard, window: WindowID(window))
-                if report.result == .notClosed { return reports }
+                if report.result == .notClosed { return (reports, end) }
+                end[shard] = report.next
                 if report.result == .found { rows? += report.rows } else { rows = nil }
             }
             reports.append(rows)
         }
-        return reports
+        return (reports, end)
     }
 
-    /// Where the logs end now. The windows that were closed before have no outcome behind it.
+    /// Where the logs end now.
     private func logEnds() async throws -> FeedCursor {
         var ends = FeedCursor.start(of: client.topology)
-        let probes = client.clearingShards.map { LogEndProbe(of: $0, in: client.topology.cluster) }
-        for (shard, result) in zip(client.clearingShards, await client.send(all: probes)) {
-            guard case .failure(.refused(let refusal)) = result, refusal.code == .cursorAhead,
-                let end = refusal.message.firstMatch(of: /is (\d+),/).flatMap({ UInt64($0.1) })
-            else {
-                _ = try result.get()
-                throw OversightError.invalid("shard \(shard) does not say where its log ends")
-            }
-            ends[shard] = Ordinal(end)
-        }
+        for shard in client.clearingShards { ends[shard] = try await client.report(of: shard, window: .zero).next }
         return ends
     }
 
@@ -216,23 +209,4 @@ package final class Exporter: Sendable {
             participants: participants, profiles: try await client.profiles(), merchants: try await client.merchants(),
             positions: positions.filter { $0.status != nil }, time: Clocks.wall())
     }
-}
-
-/// A subscription with a cursor beyond every log. Only a leader that a quorum has confirmed refuses it, and names the
-/// end of its log. A subscription "from now on" would not do: a follower that lags may serve it.
-private struct LogEndProbe: Request {
-    /// It never comes.
-    typealias Reply = ReportReply
-    static let frameType = FrameType.subscribe
-    static let blank = LogEndProbe(of: .directory, in: .blank)
-
-    private var subscription: Subscribe
-    var senders: Senders { .overseers }
-
-    init(of shard: ShardID, in cluster: ClusterID) {
-        subscription = Subscribe(shard: shard, cluster: cluster, next: Ordinal(Ordinal.count))
-    }
-
-    func target(_ slots: SlotMap) -> RequestTarget { .leader(subscription.shard) }
-    mutating func fields(_ coder: inout some FieldCoder) throws(WireError) { try subscription.fields(&coder) }
 }

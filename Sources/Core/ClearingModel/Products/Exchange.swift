@@ -113,9 +113,10 @@ public struct ExchangeDebt: Hashable, Sendable {
     ///   - delivered: what the payee has received in the destination leg, net of refunds.
     public init?(sourceLeg: Instruction, paid: UInt64, delivered: UInt64) {
         guard let order = sourceLeg.order else { return nil }
-        // The provider keeps the source amount pro rata to what the payee has received.
+        // The provider keeps the source amount pro rata to what the payee has received. That is rounded up, like the
+        // price. Otherwise a payee could keep a part of a small payment for which nobody has paid, again and again.
         let part = UInt128(min(delivered, order.amount))
-        let due = UInt64(UInt128(sourceLeg.amount) * part / UInt128(order.amount))
+        let due = UInt64((UInt128(sourceLeg.amount) * part + UInt128(order.amount) - 1) / UInt128(order.amount))
         guard paid != due else { return nil }
         let isProviders = paid > due
         debtor = isProviders ? sourceLeg.creditor : sourceLeg.id.debtor

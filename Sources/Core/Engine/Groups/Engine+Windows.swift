@@ -63,6 +63,8 @@ extension ClearingShard {
         var page = ReportReply(
             .found, shard: shard, windows: ledger.windowState, closed: ledger.closedThrough,
             waitsFor: ledger.awaitedShards)
+        let authority = connection.authority
+        if authority.isOverseer { page.next = ledger.nextOrdinal }
         guard request.window > .zero else { return page }
         guard let report = ledger.report(of: request.window) else {
             page.result = request.window > ledger.closedThrough ? .notClosed : .forgotten
@@ -70,7 +72,6 @@ extension ClearingShard {
         }
         // The work is as large as the report, also for a participant that gets only one row.
         connection.largeReplies.bytes += report.rows.count * MemoryLayout<SettlementRow>.size
-        let authority = connection.authority
         let seesAll = authority.isOverseer || authority.isSettlementAgent(ledger.participant)
         // With the hash, a participant could test guesses of the other rows.
         if seesAll { page.hash = report.hash }
