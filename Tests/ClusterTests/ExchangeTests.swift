@@ -28,17 +28,17 @@ extension RealProcesses {
             }
             try eventually("another provider") { try cluster.provider().pid != provider.pid }
         }
-        // EUR 10.00 − ⌊10.00 × 57.50 ÷ 77.50⌋ = EUR 2.59
-        try eventually("the wallet has its refunds") { try cluster.position(of: 3003) == (10_000, 8 * 259) }
+        // EUR 10.00 − ⌈10.00 × 57.50 ÷ 77.50⌉ = EUR 2.58
+        try eventually("the wallet has its refunds") { try cluster.position(of: 3003) == (10_000, 8 * 258) }
         try eventually("participant 2 has its payments") { try cluster.position(of: 2) == (8 * 2_000, 77_500) }
         #expect(try cluster.exchanges() == Array(repeating: "done", count: 10) + ["failed"])
 
         // A debt is visible until it is paid. The rest of a payment brings the rest of its price.
         try cluster.mustRun(["participants", "set", "3003", "--status", "suspended"])
         try cluster.mustRun(["payment", "refund", legs[0], "--amount", "57.50"])
-        let owed = #"suanpan_gateway_provider_owed_minor_units{currency="EUR"} 741"#
+        let owed = #"suanpan_gateway_provider_owed_minor_units{currency="EUR"} 742"#
         try eventually("the metric of the debt") { try cluster.provider().metrics.contains(owed) }
-        let (list, debt) = (try cluster.run("exchange", "list"), "participant 3004 owes EUR 7.41 to participant 3003")
+        let (list, debt) = (try cluster.run("exchange", "list"), "participant 3004 owes EUR 7.42 to participant 3003")
         #expect(list.code == 1 && list.out.contains(debt), "\(list)")
         #expect(list.out.split(separator: "\n").allSatisfy { $0.count <= 80 }, "\(list)")
         try eventually("an audit with the debt") { try cluster.expectValidAudit().contains(debt) }
@@ -46,7 +46,7 @@ extension RealProcesses {
         try cluster.mustRun(["participants", "set", "3003", "--status", "active"])
         // The provider would try again by itself, within a minute.
         try eventually("no refund is on its way") { try cluster.run("exchange", "resolve", id, "--refund").code == 0 }
-        try eventually("the debt is paid") { try cluster.position(of: 3003) == (10_000, 7 * 259 + 1_000) }
+        try eventually("the debt is paid") { try cluster.position(of: 3003) == (10_000, 7 * 258 + 1_000) }
 
         // Without its file no provider runs, and nobody pays.
         let file = "\(cluster.path)/gateway/exchanges.sqlite"
@@ -64,7 +64,7 @@ extension RealProcesses {
         try Data().write(to: URL(filePath: file))
         let states = Array(repeating: "done", count: 9) + Array(repeating: "failed", count: 3)
         try eventually("the exchanges again") { try cluster.exchanges() == states }
-        #expect(try cluster.position(of: 3003) == (10_000, 7 * 259 + 1_000))
+        #expect(try cluster.position(of: 3003) == (10_000, 7 * 258 + 1_000))
 
         // Each currency is settled by itself.
         try cluster.mustRun(["window", "cut-off"])

@@ -44,7 +44,7 @@ extension RealProcesses {
         try acquirer.get("/v1/exchanges/\(leg)").expect(404, "no payment of yours")
         try eventually("the acquirer's event") { try acquirer.credits().map { $0["merchant"] as? String } == ["5005"] }
 
-        // The rate changes. Refunds keep the old one: in all 3323 − ⌊3323 × what the merchant keeps ÷ 25000⌋.
+        // The rate changes. Refunds keep the old one: in all 3323 − ⌈3323 × what the merchant keeps ÷ 25000⌉.
         let start = Date().addingTimeInterval(2).formatted(.iso8601)
         try cluster.put("rates.csv", cluster.text("rates.csv") + "\(start),EUR,CNY,1,8,0,0.00,35000.00\n")
         for (number, amount) in [10_000, 4_999, 10_001].enumerated() {
@@ -54,7 +54,7 @@ extension RealProcesses {
             try eventually("refund \(number)") { try wallet.credits().count == number + 1 }
         }
         let refunds = try wallet.credits()
-        #expect(refunds.map { $0["amount"] as? String } == ["1330", "664", "1329"], "\(refunds)")
+        #expect(refunds.map { $0["amount"] as? String } == ["1329", "664", "1330"], "\(refunds)")
         #expect(refunds.allSatisfy { $0["original"] as? String == id })
         #expect(try cluster.position(of: 3003) == (3_323, 3_323))
         try eventually("the new rate") {

@@ -18,7 +18,7 @@ struct ProviderFailureTests {
             from: from, to: to, fee: 300, products: ProductLimits(refundedPayments: seed % 3 == 0 ? 8 : 1_000))
         var (sources, wrong, backup) = ([Instruction](), [Instruction](), Data())
         func due(_ source: Instruction) -> UInt64 {
-            source.amount - source.amount * world.kept(source) / source.order!.amount
+            source.amount * (source.order!.amount - world.kept(source)) / source.order!.amount
         }
         func calm() throws {
             for _ in 0..<3 {

@@ -133,7 +133,7 @@ struct ProviderTests {
         try #require(world.ledger.isExpired(source.id.day))
         world.refund(2_000, of: source)
         try world.run()
-        #expect(world.repaid(source) == 259 && world.sent.last?.kind == .refund)
+        #expect(world.repaid(source) == 258 && world.sent.last?.kind == .refund)
         // The provider reads this one when both its day and the time for refunds are over.
         world.refund(5_750, of: source)
         try world.run(days: 1)
