@@ -116,7 +116,10 @@ fired=$(query "last_over_time(ALERTS{alertstate='firing'}[10m])")
 [ -z "$fired" ] || fail "alerts fire although the cluster is healthy:"$'\n'"$fired"
 await "no alert" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillingUp|Slow)'})"
 
-# The issuer gets no refund any more.
+# The wallet and the issuer get no refund any more.
+leg=$("$suanpan" exchange pay --creditor 2 --amount 7.75 2>&1 | grep -o '3005-[0-9-]*' | tail -n 1)
+"$suanpan" participants set 3003 --status suspended >/dev/null
+"$suanpan" payment refund "$leg" >/dev/null 2>&1
 card=$("$suanpan" pay --debtor 3006 --card tok_1 --creditor 2 --amount 1.00 2>/dev/null | grep -om 1 '^3006-[0-9-]*')
 "$suanpan" cluster certificates --revoke card-issuer-3006 >/dev/null
 await_alerts CardIssuerDown
@@ -135,7 +138,7 @@ sed -i "s/version!='[^']*'/version!='0.0.0'/" "$files/alerts.yml"
 kill -HUP "$prometheus"
 await_alerts SettlementBacklog SettlementStalled TableFull CertificateExpiring ClockSkew FaultActive VersionMismatch
 await_alerts DiskFull DiskFillingUp ReplicaNotVoting GatewayCertificateExpiring
-await_alerts CardBooksDiffer
+await_alerts CardBooksDiffer ExchangeUnresolved
 rm "$SUANPAN_DIR/gateway/exchanges.sqlite"
 await_alerts ProviderDown
 # Two of three cities.

@@ -43,7 +43,7 @@ tests:
       - {series: 'suanpan_card_signed_on{gateway="card-link"}', values: 0+0x250}
       - {series: 'suanpan_card_oldest_row_seconds{gateway="card-link"}', values: 16+15x250}
       - {series: 'suanpan_gateway_provider_running{gateway="2"}', values: 0+0x250}
-      - {series: 'suanpan_gateway_provider_unresolved_seconds{gateway="2"}', values: 301+15x250}
+      - {series: 'suanpan_gateway_provider_unresolved_seconds{gateway="2"}', values: 11+15x250}
       - {series: 'suanpan_gateway_limit_fill_ratio{gateway="2", limit="requests"}', values: 0.81+0x250}
       - {series: 'suanpan_gateway_certificate_expiry_seconds{gateway="2"}', values: 2591999+0x250}
     promql_expr_test:
@@ -63,7 +63,6 @@ tests:
           - {labels: '{alertname="SuanpanClockAheadOfLog"}', value: 1}
           - {labels: '{alertname="SuanpanLedgerTimeAhead"}', value: 1}
           - {labels: '{alertname="SuanpanGatewayCertificateExpiring"}', value: 1}
-          - {labels: '{alertname="SuanpanExchangeUnresolved"}', value: 1}
       - expr: *new
         eval_time: 2m
         exp_samples:
@@ -87,6 +86,7 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: '{alertname="SuanpanCardBooksDiffer"}', value: 1}
+          - {labels: '{alertname="SuanpanExchangeUnresolved"}', value: 1}
       - expr: *new
         eval_time: 11m
         exp_samples:

@@ -11,7 +11,7 @@ test=(swift test --configuration release --disable-testable-imports --disable-xc
 # Tests with sockets have timeouts. Among the others, their tasks would wait for a thread for a minute.
 sockets='ConsoleTests|LocalClusterTests|NodeTests|WorkloadTests'
 # These block no thread, and a server ends their connections after ten seconds.
-servers='GatewayStoreTests|GatewayTests|HTTPTests|OversightTests'
+servers='GatewayStoreTests|GatewayTests|HTTPTests'
 "${test[@]}" --skip "^(ClusterTests|SimulationTests|$sockets|$servers)\."
 "${test[@]}" --skip-build --filter "^($sockets)\."
 exec "${test[@]}" --skip-build --filter "^($servers)\."

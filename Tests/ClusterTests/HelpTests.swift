@@ -11,7 +11,7 @@ struct HelpTests {
         #expect(root.children.count <= 20 && root.children.first?.path == ["demo"])
         let help = try Outcome(of: [LocalCluster.binary(), "--help"]).out
         let groups = help.matches(of: /\n([A-Z]+) SUBCOMMANDS:/).map(\.1)
-        #expect(groups == ["CLUSTER", "PAYMENT", "SETTLEMENT", "TESTING", "SIMULATOR"])
+        #expect(groups == ["CLUSTER", "PAYMENT", "SETTLEMENT", "OVERSIGHT", "TESTING", "SIMULATOR"])
     }
 
     @Test func everyHelpEndsWithAnExampleOfItsCommand() {

@@ -27,7 +27,7 @@ struct ProviderFailureTests {
             }
             try world.run()
         }
-        for _ in 0..<600 {
+        for _ in 0..<800 {
             let some = sources.isEmpty ? nil : sources[Int(random.below(UInt64(sources.count)))]
             switch random.below(100) {
             case 0..<5: sources.append(try world.order(1_000 + random.below(900_000)))

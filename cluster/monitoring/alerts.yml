@@ -284,8 +284,8 @@ groups:
           runbook: "docs/operating/runbook.md#the-fx-provider"
       # an exchange is owed, unpaid or in doubt for over 5 minutes
       - alert: SuanpanExchangeUnresolved
-        expr: "suanpan_gateway_provider_unresolved_seconds > 300"
-        for: 0s
+        expr: "suanpan_gateway_provider_unresolved_seconds > 10"
+        for: 5m
         labels: {severity: critical}
         annotations:
           summary: "An exchange has been owed, unpaid or in doubt for {{ $value | humanizeDuration }}."

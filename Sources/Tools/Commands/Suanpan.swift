@@ -29,9 +29,8 @@ struct Suanpan: ParsableCommand {
                     PayCommand.self, PaymentCommand.self, QRCommand.self, AgreementCommand.self,
                     ExchangeCommand.self, ParticipantsCommand.self,
                 ]),
-            CommandGroup(
-                name: "Settlement and oversight",
-                subcommands: [WindowCommand.self, SettleCommand.self, OversightCommand.self]),
+            CommandGroup(name: "Settlement", subcommands: [WindowCommand.self, SettleCommand.self]),
+            CommandGroup(name: "Oversight", subcommands: [OversightCommand.self]),
             CommandGroup(
                 name: "Testing",
                 subcommands: [
