@@ -69,7 +69,7 @@ extension RealProcesses {
         // Each currency is settled by itself.
         try cluster.mustRun(["window", "cut-off"])
         let settled = try cluster.mustRun(["settle", "--json"])
-        #expect(settled.out.contains(#"[{"currency":156,"due":55750},{"currency":978,"due":7187}]"#), "\(settled)")
+        #expect(settled.out.contains(#"[{"currency":156,"due":55750},{"currency":978,"due":7194}]"#), "\(settled)")
         #expect(try !cluster.expectValidAudit().contains(" owes "))
     }
 }

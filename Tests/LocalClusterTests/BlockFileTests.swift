@@ -33,6 +33,7 @@ struct BlockFileTests {
         ("participant,accountToken\n1,00345678", "line 2"), ("participant,accountToken\n1,0", "other than 0"),
         ("participant,accountNumber\n1,6.345678E+18", "spreadsheet"),
         ("participant,accountToken,scope\n1,5,all", "not one of"),
+        ("participant,accountToken,scop\n1,5,lifted", "did you mean 'scope'"),
         ("participant,accountNumber,scope\n1,345678,both\n1,345-678,lifted", "already in line 2"),
     ])
     func noErrorRepeatsAnAccount(text: String, reason: String) throws {

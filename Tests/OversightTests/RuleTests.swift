@@ -93,6 +93,14 @@ private struct Story {
         var diverted = story.pay(73, 79)
         diverted.debtorAccount = 74
         story.refund(300, of: diverted)
+        // A shop refunds a payment from abroad.
+        var source = Instruction.sourceLeg(
+            story.newID(75, day: 1), paying: 130, currency: 978, to: bank(76),
+            for: ExchangeOrder(amount: 1_000, payee: bank(79), provider: bank(77)), timeout: .seconds(5))
+        source.creditorAccount = 79
+        let delivery = source.destinationLeg(in: 156)!
+        story.lines.append(FeedLine(delivery, second: Double(story.lines.count)))
+        story.refund(400, of: delivery)
         return story
     }()
 }

@@ -22,6 +22,10 @@ package enum BlockFile {
             let reason = "the first line must name the column participant, and either accountToken or accountNumber"
             throw DirectoryFile.ImportError(file: file, errors: errors + [FileError(line: 1, reason: reason)])
         }
+        // Without its scope, a lifted block would be set.
+        if table.columns["scope"] == nil, let typed = Spelling("scope").closest(of: table.columns.names, name: { $0 }) {
+            errors.append(FileError(line: 1, reason: "there is no column '\(typed)': did you mean 'scope'?"))
+        }
         let key = hasNumbers ? try key() : nil
         var blocks: [AccountBlock] = []
         var lines: [String: Int] = [:]

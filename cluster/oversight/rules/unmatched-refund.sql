@@ -17,7 +17,8 @@ excesses AS (
     SELECT s.*, refunded - coalesce(o.amount, 0) AS figure
     FROM sums s LEFT JOIN payments o
       ON o.id = s.related_id AND o.creditor = s.debtor AND o.creditor_account = s.debtor_account
-         AND o.debtor_account = s.creditor_account
+         -- An exchange's destination leg has no payer's account.
+         AND (o.debtor_account = s.creditor_account OR (o.kind = 'payout' AND o.related_id IS NOT NULL))
     WHERE refunded > coalesce(o.amount, 0)
 )
 SELECT day, creditor AS participant, creditor_account AS account, currency, figure, id AS payment

@@ -51,9 +51,7 @@ package final class Exporter: Sendable {
     }
 
     /// Runs until the goal is reached; without one, until it is cancelled.
-    ///
-    /// - Returns: all gaps that the exporter has ever found.
-    package func run(until goal: Goal?) async throws -> [Gap] {
+    package func run(until goal: Goal?) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await self.receive() }
             group.addTask { try await self.write() }
@@ -62,7 +60,6 @@ package final class Exporter: Sendable {
             try await group.next()
         }
         reportGaps()
-        return writer.gaps
     }
 
     private func receive() async throws {

@@ -83,6 +83,11 @@ struct ExchangePay: PaymentRetry {
                 "nothing was paid: participant \(debtor) must send the payment itself, with --instructing \(debtor)")
             return try options.finish(source, text: "\(source.id)  \(source.headline)")
         }
+        if source.outcome == .agreementMissing || source.outcome == .agreementExpired {
+            // The provider's agreement is its quote, and nobody can sign one.
+            Terminal.note("nothing was paid: \(payment.money) is no valid quote. Leave out --source-amount and --id")
+            return try options.finish(source, text: "\(source.id)  \(source.headline)")
+        }
         if source.exitStatus == ExitStatus.failed { Terminal.note("nothing was paid") }
         try options.finish(source)
 

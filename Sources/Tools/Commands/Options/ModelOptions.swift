@@ -22,5 +22,5 @@ extension PaymentID: ExpressibleByArgument {
 }
 
 extension BusinessDay: ExpressibleByArgument {
-    public init?(argument: String) { self.init(compactText: argument) }
+    public init?(argument: String) { self.init(compactText: argument.filter { $0 != "-" }) }
 }

@@ -18,17 +18,10 @@ struct BlockCommand: ParsableCommand {
         subcommands: [BlockAdd.self, BlockRemove.self, BlockList.self, BlockImport.self])
 }
 
-extension AccountBlock.Scope: ExpressibleByArgument {
-    private static let choices: [Self] = [.paying, .receiving, .both]
+enum BlockScope: String, CaseIterable, ExpressibleByArgument {
+    case paying, receiving, both
 
-    public static var allValueStrings: [String] { choices.map { "\($0)" } }
-    public static var defaultCompletionKind: CompletionKind { .list(allValueStrings) }
-    public var defaultValueDescription: String { "\(self)" }
-
-    public init?(argument: String) {
-        guard let known = Self.choices.first(where: { "\($0)" == argument }) else { return nil }
-        self = known
-    }
+    var scope: AccountBlock.Scope { self == .paying ? .paying : self == .receiving ? .receiving : .both }
 }
 
 struct BlockedAccountOptions: ParsableArguments {
@@ -57,9 +50,13 @@ struct BlockAdd: AsyncParsableCommand {
               suanpan oversight block add 17 --account 0099887766 --scope paying
             """)
     @OptionGroup var target: BlockedAccountOptions
-    @Option(help: "What the block stops.") var scope = AccountBlock.Scope.both
+    @Option(help: "What the block stops.") var scope = BlockScope.both
 
-    func run() async throws { try await target.location.workspace.apply([.block(try await target.block(scope))]) }
+    func run() async throws {
+        let block = try await target.block(scope.scope)
+        Terminal.note("blocking token \(Int64(bitPattern: block.account)) at participant \(block.participant)")
+        try await target.location.workspace.apply([.block(block)])
+    }
 }
 
 struct BlockRemove: AsyncParsableCommand {

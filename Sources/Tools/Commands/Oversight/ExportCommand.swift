@@ -36,11 +36,11 @@ struct ExportCommand: AsyncParsableCommand {
         guard !once || untilWindow == nil else { throw FlagError("give --once or --until-window, not both") }
         let client = try Access.asRegulator(options.workspace)
         defer { client.close() }
-        let gaps = try await untilInterrupted {
+        try await untilInterrupted {
             let exporter = try await Exporter(client, folder: options.folder, emit: show)
             if !once { Terminal.note("exporting to \(options.folder); Ctrl-C ends it") }
             do {
-                return try await exporter.run(until: once ? .present : untilWindow.map { .window($0) })
+                try await exporter.run(until: once ? .present : untilWindow.map { .window($0) })
             } catch let error as OversightError {
                 // Ctrl-C also ends DuckDB.
                 if Task.isShuttingDownGracefully { throw CancellationError() }
@@ -49,10 +49,9 @@ struct ExportCommand: AsyncParsableCommand {
                     "\(error)\nremove the cause, and export again: it goes on where it stopped")
             }
         }
+        // This also finds the files that were lost or damaged after their export.
+        guard try options.open().gaps.isEmpty else { throw ExitCode(ExitStatus.degraded) }
         if once { Terminal.note("the archive in \(options.folder) is up to date, but for the open window") }
-        guard !gaps.isEmpty else { return }
-        Terminal.note("the archive has \(gaps.count.counted("gap")): each query names them")
-        throw ExitCode(ExitStatus.degraded)
     }
 
     private func show(_ event: Exporter.Event) {

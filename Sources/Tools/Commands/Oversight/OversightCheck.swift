@@ -23,7 +23,7 @@ struct OversightCheck: AsyncParsableCommand {
             A rule is an SQL file. To add one, put it into the archive's folder 'rules'. The alerts are stored in its \
             folder 'alerts', and a second run adds none. An alert blocks nothing.
 
-            Exit codes: 0 all rules have run, 1 a rule is broken (the others have run).
+            Exit codes: 0 all rules have run, 1 a rule is broken (the others have run), 4 the archive has gaps.
 
             Examples:
               suanpan oversight export --once
@@ -58,6 +58,7 @@ struct OversightCheck: AsyncParsableCommand {
         }
         output.render(check, text: check.text(folder: archive.folder))
         if check.rules.contains(where: { $0.error != nil }) { throw ExitCode(ExitStatus.failed) }
+        if !archive.gaps.isEmpty { throw ExitCode(ExitStatus.degraded) }
     }
 }
 

@@ -38,7 +38,7 @@ struct OversightTrace: AsyncParsableCommand {
         if let notices, FileStore.names(notices)?.isEmpty == false {
             throw FlagError("--notices \(notices) has files: name a new folder")
         }
-        let trace = try await bounds.trace(ids, in: Archive(folder: archive.folder))
+        let trace = try await bounds.trace(ids, in: archive.open())
         if let accounts { try OutputFile.write(trace.holdersCSV, to: accounts) }
         if let notices {
             try FileStore.makeDirectory(notices)

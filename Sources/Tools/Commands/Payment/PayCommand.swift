@@ -89,7 +89,15 @@ struct PayCommand: PaymentRetry {
             kind: kind ?? (agreement == nil ? .gatewayPayment : .agreementDebit), amount: minorUnits,
             currency: currency, creditor: creditor)
         payment.agreement = agreement ?? 0
-        if let card { payment.debtorAccount = try workspace.accountKey().token(of: card, at: debtor) }
+        if let card {
+            let reader = try options.regulator()
+            defer { reader.close() }
+            guard
+                try await reader.allParticipants().contains(where: { $0.id == debtor && $0.kind == .crossBorderGateway }
+                )
+            else { throw FlagError("--card: participant \(debtor) is no card network; a new cluster's is 3006") }
+            payment.debtorAccount = try workspace.accountKey().token(of: card, at: debtor)
+        }
         if authorise || authoriseCreditor || card != nil {
             payment.requestAuthorisation(
                 by: authoriseCreditor ? .creditor : .debtor, timeout: responseTimeout?.duration ?? .zero)
