@@ -10,7 +10,7 @@ extension TimedProcesses {
         let place = try DiskPlace()
         defer { place.end() }
         let (file, page) = ("\(place.clusters)/run.json", "\(place.clusters)/page.html")
-        let flags = ["--budget", "10s", "--out", file, "--report", page] + Self.generous
+        let flags = ["--budget", "20s", "--out", file, "--report", page] + Self.generous
         let outcome = try place.launch(["plan"] + flags).wait(seconds: 180)
         // On a busy machine the results differ, or the load generator is the limit.
         #expect([0, 2, 3].contains(outcome.code) && outcome.out.contains("TPS"), "\(outcome)")

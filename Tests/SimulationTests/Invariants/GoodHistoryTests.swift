@@ -11,7 +11,7 @@ struct GoodHistoryTests {
     /// answers.
     private static let unused = [
         "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly", "SettledOnce",
-        "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "RefundsWithinPayment", "PaidOnce",
+        "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "RefundsWithinPayment", "PaidOnce",
         "BillPaidOnce",
     ]
 
