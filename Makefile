@@ -11,7 +11,7 @@ demo: build
 test:
 	@scripts/test.sh
 
-# Simulated clusters with known bugs, and clusters of real processes: about 20 minutes the first time.
+# Simulated clusters with known bugs, and clusters of real processes: about 25 minutes the first time.
 test-clusters:
 	@scripts/test-clusters.sh
 

@@ -23,10 +23,10 @@ trap 'kill "$simulator" 2>/dev/null || true; rm -f "$log"' EXIT
 # The clusters of the tests do not belong in the list that `suanpan cluster list` shows.
 export XDG_STATE_HOME="$PWD/.build/state"
 export SUANPAN_BINARY="$PWD/.build/release/suanpan" SUANPAN_SIMULATOR="$PWD/.build/mutations/release/simulator"
-say "Building, if 'make test' has not done it. Then tests with real nodes: about 6 minutes."
+say "Building, if 'make test' has not done it. Then tests with real nodes: about 15 minutes."
 "${test[@]}" --filter '^ClusterTests\.' --skip TimedProcesses
 wait "$simulator" || { cat "$log" >&2; exit 1; }
 say "Tests of the simulator: about 2 minutes."
 "${test[@]}" --skip-build --filter '^SimulationTests\.'
-say "Tests that measure real nodes: about 5 minutes."
+say "Tests that measure real nodes: about 7 minutes."
 "${test[@]}" --skip-build --no-parallel --filter TimedProcesses
