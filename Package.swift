@@ -180,3 +180,24 @@ let package = Package(
         tests("WorkloadTests", ["Participants", "TestKit"]),
     ]
 )
+
+// SwiftPM rebuilds a target only if a direct dependency has changed. So each target also depends on what its
+// dependencies use. Otherwise an incremental build could link two layouts of one type, and corrupt memory.
+@MainActor func dependencies(of target: Target, seen: inout Set<String>) -> [Target.Dependency] {
+    target.dependencies.flatMap { dependency -> [Target.Dependency] in
+        switch dependency {
+        case .targetItem(let name, _), .byNameItem(let name, _):
+            guard seen.insert(name).inserted, let used = package.targets.first(where: { $0.name == name }) else {
+                return []
+            }
+            return [dependency] + dependencies(of: used, seen: &seen)
+        case .productItem(let name, _, _, _): return seen.insert(name).inserted ? [dependency] : []
+        @unknown default: return [dependency]
+        }
+    }
+}
+
+for target in package.targets where target.type != .system {
+    var seen: Set<String> = []
+    target.dependencies = dependencies(of: target, seen: &seen)
+}
