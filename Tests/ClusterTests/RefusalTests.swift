@@ -86,7 +86,7 @@ extension RealProcesses {
         (["cluster", "up", "--retained-days", "0"], 64, "--retained-days 0: give 1 to 30"),
         (["cluster", "up", "--no-such-option"], 64, "--no-such-option"),
         (["cluster", "up", "--topology", "/no/such/file"], 78, "/no/such/file"),
-        (["load", "--rate", "many"], 64, "many"), (["demo", "--rate", "0"], 64, "give 1 to"),
+        (["load", "--rate", "many"], 64, "many"), (["demo", "--rate", "0"], 64, "give 1000 to"),
         (["demo", "--duration", "1s"], 64, "give 3s to"),
         (["simulate", "bank", "--outage", "0s-5s"], 69, "cluster up"),
         (["simulate", "bank", "--participants", "17,021"], 64, "--participants '021' is not a participant's id"),

@@ -123,8 +123,12 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/clients-partitioned.yaml"
     NEXT("scenarios/clock-ahead.yaml")
 #embed "../../../cluster/scenarios/clock-ahead.yaml"
-    NEXT("scenarios/demo/demo.yaml")
-#embed "../../../cluster/scenarios/demo/demo.yaml"
+    NEXT("scenarios/demo/1-trial.yaml")
+#embed "../../../cluster/scenarios/demo/1-trial.yaml"
+    NEXT("scenarios/demo/2-evening.yaml")
+#embed "../../../cluster/scenarios/demo/2-evening.yaml"
+    NEXT("scenarios/demo/3-midnight.yaml")
+#embed "../../../cluster/scenarios/demo/3-midnight.yaml"
     NEXT("scenarios/disk-faults.yaml")
 #embed "../../../cluster/scenarios/disk-faults.yaml"
     NEXT("scenarios/disk-full.yaml")

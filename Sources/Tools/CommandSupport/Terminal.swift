@@ -15,9 +15,9 @@ package enum Terminal {
     }
 
     /// Shows a text in place of the one before, without flicker: each line replaces the old line in its row. In a file
-    /// or a pipe, one text follows the other.
+    /// or a pipe, and on a dumb terminal, one text follows the other.
     package static func redraw(_ text: String) {
-        guard isTerminal else { return out(text) }
+        guard canRedraw else { return out(text) }
         let lines = (text.hasSuffix("\n") ? text.dropLast() : text[...])
             .split(separator: "\n", omittingEmptySubsequences: false)
         // [H moves the cursor to the top left corner, [K clears the rest of a line, and [J the rest of the screen.
@@ -25,6 +25,17 @@ package enum Terminal {
     }
 
     package static var isTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
+
+    /// Whether results go to a terminal that understands escape sequences.
+    package static var canRedraw: Bool { isTerminal && getenv("TERM").map { String(cString: $0) } != "dumb" }
+
+    package static var size: (columns: Int, rows: Int) { size(of: STDOUT_FILENO) }
+
+    private static func size(of descriptor: Int32) -> (columns: Int, rows: Int) {
+        var size = winsize()
+        _ = ioctl(descriptor, UInt(TIOCGWINSZ), &size)
+        return (size.ws_col > 0 ? Int(size.ws_col) : 80, size.ws_row > 0 ? Int(size.ws_row) : 24)
+    }
 
     /// Whether results could not be written, for example to a full disk.
     private static let hasFailed = Atomic(false)
@@ -46,15 +57,12 @@ package enum Terminal {
     /// (no-color.org).
     package static var hasColours: Bool {
         let refusal = getenv("NO_COLOR").map { $0.pointee != 0 } ?? false
-        return isTerminal && !refusal
+        return canRedraw && !refusal
     }
 
     /// The text with line breaks that fit the terminal. Files and pipes get the text as it is.
     private static func fitted(_ text: String, to descriptor: Int32) -> String {
-        guard isatty(descriptor) == 1 else { return text }
-        var size = winsize()
-        let isKnown = ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0 && size.ws_col > 0
-        return text.wrapped(columns: isKnown ? Int(size.ws_col) : 80)
+        isatty(descriptor) == 1 ? text.wrapped(columns: size(of: descriptor).columns) : text
     }
 
     private static func write(_ text: String, to descriptor: Int32) {

@@ -14,13 +14,13 @@ struct ConsoleOptions: ParsableArguments {
 
     /// Starts the console if the user wants it, and prints its address. The cluster does not need it, so a failure is
     /// only reported.
-    func start(_ supervisor: SupervisorClient, report: (String) -> Void = Terminal.out) async {
+    func start(_ supervisor: SupervisorClient, report: (String) -> Void, warn: (String) -> Void = Terminal.note) async {
         guard console else { return }
         do {
             let page = try await supervisor.start(.console(port: consolePort ?? ConsoleCommand.usualPort))
             if let address = page.report?.address { report("console: \(address)") }
         } catch {
-            if !Task.isCancelled { Terminal.note("the console was not started: \(error)") }
+            if !Task.isCancelled { warn("the console was not started: \(error)") }
         }
     }
 }

@@ -10,9 +10,9 @@ extension Demo {
     /// Cuts off the window with all payments of the demo, and settles it. Then compares the central bank's books with
     /// the ledger.
     func settle() async throws {
+        display.begin(.settlement, "netting the window; the central bank moves the money")
         let operatorClient = try Access.asOperator(workspace)
         defer { operatorClient.close() }
-        let began = ContinuousClock.now
         let window = try await operatorClient.windows().open
         _ = try await operatorClient.windows(.cutOff(window.next))
         var last: Settlement?
@@ -20,25 +20,16 @@ extension Demo {
         guard let settlement = last else {
             throw LaunchError.failed("another command has settled window \(window)")
         }
-        let milliseconds = (.now - began).wholeMilliseconds
         // The generated participants have one currency.
-        let sum = settlement.sums.first ?? SettlementRow(participant: .none, currency: Population.currency)
         let positions = settlement.positions
-        let net = Money(positions.reduce(0) { $0 + $1.net }, currency: sum.currency)
-        let (gross, due) = (Money(sum.debits, currency: sum.currency), Money(sum.due, currency: sum.currency))
-        Terminal.out(
-            "\nSettlement: window \(window) was cut off on all "
-                + "\(testbed.topology.shardCount) shards, and settled in \(milliseconds) ms.")
-        Terminal.out("  gross         \(sum.debitCount.grouped) payments, \(gross)")
-        Terminal.out("  netting       \(positions.count.grouped) multilateral net positions sum to \(net)")
-        Terminal.out("  central bank  collected \(due) from the net debtors")
-        let count = try await compare(positions)
-        Terminal.out("  reconciled    central bank and ledger agree on the \(count) largest positions")
+        let gross = Money(settlement.sums.first?.debits ?? 0, currency: Population.currency)
+        let net = Money(positions.reduce(0) { $0 + $1.net }, currency: Population.currency)
+        try await compare(positions)
+        display.end(.settlement, ["\(gross) in \(positions.count.grouped) net positions; their sum is \(net)"])
     }
 
     /// Waits until the ledger has the same money as the central bank, for the participants with the largest positions.
-    /// Returns their number.
-    private func compare(_ positions: [NetPosition]) async throws -> Int {
+    private func compare(_ positions: [NetPosition]) async throws {
         let client = try Access.asRegulator(workspace)
         defer { client.close() }
         let accounts = try workspace.centralBank().accounts
@@ -56,6 +47,5 @@ extension Demo {
                     "participant \(position.participant) has \(balance) at the central bank, but not in the ledger")
             }
         }
-        return largest.count
     }
 }

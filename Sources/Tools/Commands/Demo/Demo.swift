@@ -1,0 +1,109 @@
+import ArgumentParser
+import Audit
+import ClearingModel
+import CommandSupport
+import Experiments
+import Faults
+import Foundation
+import LocalCluster
+import Reports
+import Text
+import Workload
+
+/// The steps of the demo. Each load is an experiment on the same testbed.
+struct Demo: Sendable {
+    let testbed: Testbed
+    let display: DemoDisplay
+
+    var workspace: Workspace { testbed.workspace }
+
+    func showCluster() async throws {
+        let status = try await testbed.status()
+        display.update { $0.see(status) }
+        let cities = status.nodes.map(\.city).joined(separator: ", ")
+        display.end(
+            .cluster, ["\(cities); \(status.shards.count) shards; \(Testbed.participants.grouped) participants"])
+    }
+
+    /// Returns the plan with a peak that this machine can take.
+    func measureMachine(for plan: DemoPlan) async throws -> DemoPlan {
+        display.begin(.machine, "measuring how many payments it can take")
+        var experiment = Experiment(plan.trial, on: testbed)
+        // Payments beyond a quarter of a second are not sent. So a slow machine gets no backlog.
+        experiment.configure = { $0.maximumPending = plan.peak / 4 }
+        let reached = try await run(experiment).load.decidedPerSecond
+        let fitted = plan.fitted(toTrial: reached)
+        display.update { $0.expect(fitted) }
+        display.end(.machine, DemoFindings.machine(reached: reached, peak: fitted.peak, wanted: plan.peak))
+        return fitted
+    }
+
+    func killNode(_ plan: DemoPlan) async throws {
+        let load = plan.evening.load
+        display.begin(.failover, "a normal load of \(load.rate!.grouped) TPS; soon a node is killed")
+        var experiment = Experiment(plan.evening, on: testbed)
+        experiment.progress = show
+        // A busy machine may never return to its earlier latency, so the demo waits only for the node.
+        experiment.isOver = { $0.tenths.count > Int(load.seconds! * 10) && $0.faults.first?.caughtUp != nil }
+        display.end(.failover, DemoFindings.failover(try await run(experiment)))
+    }
+
+    func surge(_ plan: DemoPlan) async throws {
+        display.update { $0.mark("midnight") }
+        display.begin(.midnight, "offering \(plan.peak.grouped) TPS, with authorisations, rejections and refunds")
+        var experiment = Experiment(plan.midnight, on: testbed)
+        experiment.progress = show
+        display.end(.midnight, DemoFindings.surge(try await run(experiment).load, peak: plan.peak))
+    }
+
+    /// Stops the cluster, and compares its logs with the journal of all three loads.
+    func audit() async throws {
+        display.begin(.audit, "replaying the logs of all replicas with an independent model")
+        let killed = try await testbed.stop()
+        guard killed.isEmpty else {
+            throw LaunchError.failed("\(killed.named) did not shut down, and had to be killed")
+        }
+        let report = try await workspace.audit(journal: testbed.journal)
+        try Task.checkCancellation()
+        display.end(.audit, DemoFindings.audit(report))
+        guard report.verdict != .valid else { return }
+        display.close()
+        Terminal.out(report.text)
+        throw ExitCode(report.verdict.exitCode)
+    }
+
+    private func run(_ experiment: Experiment) async throws -> RunRecord {
+        var experiment = experiment
+        (experiment.journal, experiment.stopsTestbed) = (testbed.journal, false)
+        // Each load begins the journal anew.
+        let earlier = FileManager.default.contents(atPath: testbed.journal) ?? Data()
+        let run = try await experiment.run()
+        if run.interrupted { throw LaunchError.interrupted }
+        if let failure = run.lastingOutage ?? run.failures.first { throw LaunchError.failed(failure) }
+        let journal = try FileHandle(forWritingTo: URL(fileURLWithPath: testbed.journal))
+        try journal.seekToEnd()
+        try journal.write(contentsOf: earlier)
+        try journal.close()
+        return run
+    }
+
+    @Sendable private func show(_ progress: Experiment.Progress) async throws {
+        switch progress {
+        case .second(let second, let status):
+            display.update {
+                $0.seconds.append(second)
+                $0.see(status)
+            }
+        case .began(let fault):
+            display.update { $0.markKill(of: fault.nodes[0]) }
+            display.begin(.failover, "kill -9 of node \(fault.nodes[0]): the other replicas elect new leaders")
+        case .ended(let fault):
+            display.begin(.failover, "node \(fault.nodes[0]) restarts; \(DemoFindings.failoverTime(fault))")
+        case .over(let fault):
+            display.update { $0.mark("back") }
+            display.begin(.failover, "node \(fault.nodes[0]) is in sync again; \(DemoFindings.failoverTime(fault))")
+        case .missed(let fault): throw LaunchError.failed("no node was killed: \(fault.failure ?? "")")
+        default: break
+        }
+    }
+}

@@ -1,0 +1,39 @@
+import Experiments
+import Faults
+import Workload
+
+/// The demo's three loads: the files of `cluster/scenarios/demo`, scaled to a peak and its duration.
+package struct DemoPlan: Sendable {
+    private static let files = Scenario.builtIn(in: "demo")
+    package static let usual = DemoPlan(peak: files[2].load.rate!, seconds: files[2].load.seconds!)
+
+    /// In payments per second.
+    package let peak: Int
+    let seconds: Double
+
+    package init(peak: Int, seconds: Double) {
+        self.peak = peak
+        self.seconds = seconds
+    }
+
+    package var trial: Scenario { scaled(Self.files[0], inTime: false) }
+    package var evening: Scenario { scaled(Self.files[1]) }
+    package var midnight: Scenario { scaled(Self.files[2]) }
+
+    /// The plan for a machine that has reached so many TPS in the trial. It leaves a tenth in reserve.
+    package func fitted(toTrial reached: Double) -> DemoPlan {
+        let possible = Int(reached / 1.1)
+        guard possible < peak else { return self }
+        // Two seconds of measurement justify only two digits.
+        var unit = 1
+        while possible / unit >= 100 { unit *= 10 }
+        return DemoPlan(peak: max(possible / unit * unit, 1), seconds: seconds)
+    }
+
+    private func scaled(_ file: Scenario, inTime: Bool = true) -> Scenario {
+        var scenario = file
+        scenario.load.rate = max(file.load.rate! * peak / Self.usual.peak, 1)
+        if inTime { scenario.resize(toSeconds: file.load.seconds! * seconds / Self.usual.seconds) }
+        return scenario
+    }
+}

@@ -1,0 +1,99 @@
+import LocalCluster
+import Reports
+import Text
+import Workload
+
+/// What the demo shows on a terminal: the cities, a chart of the throughput, and its steps.
+package struct DemoScreen: Sendable {
+    package enum Step: String, CaseIterable, Sendable {
+        case cluster, machine, failover, midnight, settlement, audit
+    }
+
+    /// What each step does, or has found.
+    package var steps: [Step: [String]] = [:]
+    package var notes: [String] = []
+    package var seconds: [LoadInterval] = []
+    private let title: String
+    private var nodes: [(id: UInt32, city: String, state: String)] = []
+    private var marks: [(second: Int, text: String)] = []
+    /// The top of the chart in TPS, and its length in seconds.
+    private var (peak, length) = (1, 1)
+
+    package init(title: String) { self.title = title }
+
+    package mutating func expect(_ plan: DemoPlan) {
+        (peak, length) = (plan.peak, Int(plan.evening.load.seconds! + plan.seconds) + 1)
+    }
+
+    mutating func see(_ status: ClusterStatus) {
+        nodes = status.nodes.map { node in
+            let leads = "leads " + status.shards.count { $0.leader == node.id }.counted("shard")
+            return (node.id, node.city, node.state == .stopped ? "down" : status.areBack([node.id]) ? leads : "syncing")
+        }
+    }
+
+    /// Names the second that runs now, below the chart.
+    package mutating func mark(_ text: String) { marks.append((seconds.count, text)) }
+
+    mutating func markKill(of node: UInt32) {
+        mark("kill")
+        for position in nodes.indices where nodes[position].id == node { nodes[position].state = "down" }
+    }
+
+    /// The screen while the demo runs. A small terminal loses the chart first, and then the top.
+    package func live(columns: Int, rows: Int) -> [String] {
+        let cities = Table(rows: [nodes.map { "\($0.city), node \($0.id)".padded(to: 20) }, nodes.map(\.state)]).text
+        let top = [title, ""] + cities.split(separator: "\n").map { Self.indent + $0 } + [""]
+        let bottom = [lastSecond, ""] + Step.allCases.flatMap(lines) + notes
+        // The chart keeps its height while the steps grow to ten lines.
+        let height = min(rows - top.count - max(bottom.count, 12 + notes.count), 7)
+        return (top + chart(columns: columns, rows: height) + bottom).suffix(rows).map { $0.shortened(to: columns) }
+    }
+
+    /// What stays at the end: the chart takes what is left of 15 lines.
+    package func summary(columns: Int) -> [String] {
+        let text = Step.allCases.filter { steps[$0] != nil }.flatMap(lines) + notes
+        return [title] + chart(columns: columns, rows: seconds.isEmpty ? 0 : 14 - text.count) + text
+    }
+
+    func lines(of step: Step) -> [String] {
+        (steps[step] ?? [""]).enumerated().map { ($0 == 0 ? step.rawValue.padded(to: 12) : Self.indent) + $1 }
+    }
+
+    private static let indent = "".padded(to: 12)
+
+    private var lastSecond: String {
+        guard let last = seconds.last, steps[.settlement] == nil else { return "" }
+        let latency = "p50 \(Readable.milliseconds(last.p50Ms)), p99 \(Readable.milliseconds(last.p99Ms))"
+        return Self.indent
+            + "\(Readable.whole(last.decidedPerSecond)) TPS, \(last.rejected.grouped) rejected, \(latency)"
+    }
+
+    /// A bar for each second, in eighths of a row. The last row has the marks.
+    private func chart(columns: Int, rows: Int) -> [String] {
+        let (height, room) = (rows - 1, columns - Self.indent.count)
+        guard height >= 2, room >= 10 else { return [] }
+        guard !seconds.isEmpty else { return Array(repeating: "", count: rows) }
+        let width = max(min(room / max(length, seconds.count), 3), 1)
+        let first = max(seconds.count - room / width, 0)
+        let eighths = seconds[first...].map { Int(($0.decidedPerSecond / Double(peak) * Double(height * 8)).rounded()) }
+        let blocks = Array(" ▁▂▃▄▅▆▇█")
+        let bars = (0..<height).reversed().map { row in
+            let label = row == height - 1 ? peak.grouped : row == 0 ? "TPS" : ""
+            let cells = eighths.map { String(repeating: blocks[min(max($0 - row * 8, 0), 8)], count: width) }
+            return label.padded(to: 11) + "│" + cells.joined()
+        }
+        let names = marks.filter { $0.second >= first }.reduce("") { line, mark in
+            line.padded(to: (mark.second - first) * width) + "↑\(mark.text) "
+        }
+        return bars + [Self.indent + names]
+    }
+}
+
+extension LoadInterval {
+    fileprivate var decidedPerSecond: Double { Double(accepted + rejected) / max(seconds, 1e-3) }
+}
+
+extension String {
+    fileprivate func padded(to width: Int) -> String { self + String(repeating: " ", count: max(width - count, 0)) }
+}

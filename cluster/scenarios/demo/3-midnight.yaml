@@ -1,0 +1,6 @@
+# The peak of 'suanpan demo', and its cluster. The surge is short, because the ledger has room for the refunds of only
+# about a million payments.
+version: 1
+name: midnight
+cluster: {sites: 3x1, shards: 6}
+load: {rate: 80000, mix: clearing, batch: 64, warmUp: 1s, for: 8s}
