@@ -4,8 +4,9 @@
 .PHONY: gateway-test oversight conformance bench docs lint fix build release clean
 
 # `make demo CONSOLE=1` also shows the cluster in the browser, and keeps it until Ctrl-C.
+# `make demo ARGUMENTS=--keep` leaves its files in .build/demo.
 demo: build
-	@.build/release/suanpan demo $(if $(CONSOLE),--console)
+	@.build/release/suanpan demo $(if $(CONSOLE),--console) $(ARGUMENTS)
 
 # The tests that need no other process.
 test:

@@ -3,4 +3,4 @@
 version: 1
 name: midnight
 cluster: {sites: 3x1, shards: 6}
-load: {rate: 80000, mix: clearing, batch: 64, warmUp: 1s, for: 8s}
+load: {rate: 80000, mix: clearing, batch: 256, warmUp: 1s, for: 8s}

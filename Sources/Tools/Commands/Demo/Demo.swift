@@ -29,8 +29,12 @@ struct Demo: Sendable {
     func measureMachine(for plan: DemoPlan) async throws -> DemoPlan {
         display.begin(.machine, "measuring how many payments it can take")
         var experiment = Experiment(plan.trial, on: testbed)
-        // Payments beyond a quarter of a second are not sent. So a slow machine gets no backlog.
-        experiment.configure = { $0.maximumPending = plan.peak / 4 }
+        experiment.configure = {
+            // With a limit on the payments in flight, a slow machine gets no long backlog.
+            $0.maximumPending = plan.peak / 4
+            // The ledger's room for refunds is left to the other two loads.
+            $0.refunds = false
+        }
         let reached = try await run(experiment).load.decidedPerSecond
         let fitted = plan.fitted(toTrial: reached)
         display.update { $0.expect(fitted) }
@@ -49,7 +53,7 @@ struct Demo: Sendable {
     }
 
     func surge(_ plan: DemoPlan) async throws {
-        display.update { $0.mark("midnight") }
+        display.update { $0.mark("midnight", at: $0.seconds.count) }
         display.begin(.midnight, "offering \(plan.peak.grouped) TPS, with authorisations, rejections and refunds")
         var experiment = Experiment(plan.midnight, on: testbed)
         experiment.progress = show
@@ -95,12 +99,12 @@ struct Demo: Sendable {
                 $0.see(status)
             }
         case .began(let fault):
-            display.update { $0.markKill(of: fault.nodes[0]) }
+            display.update { $0.markKill(of: fault.nodes[0], at: Int(fault.begin)) }
             display.begin(.failover, "kill -9 of node \(fault.nodes[0]): the other replicas elect new leaders")
         case .ended(let fault):
             display.begin(.failover, "node \(fault.nodes[0]) restarts; \(DemoFindings.failoverTime(fault))")
         case .over(let fault):
-            display.update { $0.mark("back") }
+            display.update { $0.mark("back", at: Int(fault.caughtUp ?? 0)) }
             display.begin(.failover, "node \(fault.nodes[0]) is in sync again; \(DemoFindings.failoverTime(fault))")
         case .missed(let fault): throw LaunchError.failed("no node was killed: \(fault.failure ?? "")")
         default: break

@@ -19,7 +19,7 @@ struct DemoCommand: AsyncParsableCommand {
             """)
 
     @Option(help: "The workspace of the demo's cluster.", completion: .directory) var dir = ".build/demo"
-    @Option(in: 1_000...10_000_000, help: "The peak, in payments per second (TPS). A slower machine gets a lower one.")
+    @Option(in: 1_000...999_999, help: "The peak, in payments per second (TPS). A slower machine gets a lower one.")
     var rate = DemoPlan.usual.peak
     @Option(
         in: DurationOption(seconds: 3)...DurationOption(argument: "1h")!,
@@ -43,11 +43,10 @@ struct DemoCommand: AsyncParsableCommand {
                 let isInterrupted = Task.isShuttingDownGracefully
                 display.close()
                 await end(testbed, keeps: keep || !isInterrupted)
-                if isInterrupted { throw ExitCode(ExitStatus.interrupted) }
                 if testbed.workspace.hasCluster {
                     Terminal.note("the cluster stays until 'suanpan cluster purge\(testbed.workspace.flag)'")
                 }
-                throw error
+                throw isInterrupted ? ExitCode(ExitStatus.interrupted) : error
             }
             await end(testbed, keeps: keep)
             display.close(with: advice(testbed.workspace))
@@ -77,7 +76,7 @@ struct DemoCommand: AsyncParsableCommand {
 
     private func advice(_ workspace: Workspace) -> [String] {
         let program = CommandLine.arguments[0].shellWord
-        guard keep else { return ["The cluster is removed. Start your own: \(program) cluster up"] }
+        guard workspace.hasCluster else { return ["The cluster is removed. Start your own: \(program) cluster up"] }
         let root = workspace.root.shortPath
         return [
             "Start it again: \(program) cluster up --dir \(root)", "Remove it: \(program) cluster purge --dir \(root)",

@@ -9,7 +9,7 @@ package struct DemoPlan: Sendable {
 
     /// In payments per second.
     package let peak: Int
-    let seconds: Double
+    package let seconds: Double
 
     package init(peak: Int, seconds: Double) {
         self.peak = peak
@@ -20,10 +20,11 @@ package struct DemoPlan: Sendable {
     package var evening: Scenario { scaled(Self.files[1]) }
     package var midnight: Scenario { scaled(Self.files[2]) }
 
-    /// The plan for a machine that has reached so many TPS in the trial. It leaves a tenth in reserve.
+    /// The plan for a machine that has reached so many TPS in the trial. The peak needs a tenth in reserve.
     package func fitted(toTrial reached: Double) -> DemoPlan {
-        let possible = Int(reached / 1.1)
-        guard possible < peak else { return self }
+        guard reached < Double(peak) * 1.1 else { return self }
+        // A saturated cluster has full batches and long queues. It keeps up only with less than it reaches then.
+        let possible = Int(reached * 0.8)
         // Two seconds of measurement justify only two digits.
         var unit = 1
         while possible / unit >= 100 { unit *= 10 }

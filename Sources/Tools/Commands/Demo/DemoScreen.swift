@@ -32,11 +32,11 @@ package struct DemoScreen: Sendable {
         }
     }
 
-    /// Names the second that runs now, below the chart.
-    package mutating func mark(_ text: String) { marks.append((seconds.count, text)) }
+    /// Names a second below the chart.
+    package mutating func mark(_ text: String, at second: Int) { marks.append((second, text)) }
 
-    mutating func markKill(of node: UInt32) {
-        mark("kill")
+    mutating func markKill(of node: UInt32, at second: Int) {
+        mark("kill", at: second)
         for position in nodes.indices where nodes[position].id == node { nodes[position].state = "down" }
     }
 
@@ -47,7 +47,8 @@ package struct DemoScreen: Sendable {
         let bottom = [lastSecond, ""] + Step.allCases.flatMap(lines) + notes
         // The chart keeps its height while the steps grow to ten lines.
         let height = min(rows - top.count - max(bottom.count, 12 + notes.count), 7)
-        return (top + chart(columns: columns, rows: height) + bottom).suffix(rows).map { $0.shortened(to: columns) }
+        let all = top + chart(columns: columns, rows: height) + bottom
+        return all.suffix(max(rows, 0)).map { $0.shortened(to: columns) }
     }
 
     /// What stays at the end: the chart takes what is left of 15 lines.
@@ -79,9 +80,9 @@ package struct DemoScreen: Sendable {
         let eighths = seconds[first...].map { Int(($0.decidedPerSecond / Double(peak) * Double(height * 8)).rounded()) }
         let blocks = Array(" ▁▂▃▄▅▆▇█")
         let bars = (0..<height).reversed().map { row in
-            let label = row == height - 1 ? peak.grouped : row == 0 ? "TPS" : ""
+            let label = row == height - 1 ? "\(peak.grouped) TPS" : row == 0 ? "0" : ""
             let cells = eighths.map { String(repeating: blocks[min(max($0 - row * 8, 0), 8)], count: width) }
-            return label.padded(to: 11) + "│" + cells.joined()
+            return "".padded(to: 11 - label.count) + label + "│" + cells.joined()
         }
         let names = marks.filter { $0.second >= first }.reduce("") { line, mark in
             line.padded(to: (mark.second - first) * width) + "↑\(mark.text) "

@@ -1,0 +1,94 @@
+import ClearingModel
+import Commands
+import Experiments
+import Faults
+import Testing
+import Text
+import Workload
+
+struct DemoTests {
+    @Test(arguments: [(96_000.0, 80_000), (88_001, 80_000), (87_000, 69_000), (11_829, 9_400), (0, 1)])
+    func aSlowerMachineGetsALowerPeak(reached: Double, peak: Int) {
+        let plan = DemoPlan.usual.fitted(toTrial: reached)
+        #expect(plan.midnight.load.rate == peak && plan.evening.load.rate == max(peak / 8, 1))
+        let line = DemoFindings.machine(reached: reached, peak: plan.peak, wanted: 80_000)[0]
+        #expect(line.contains("the peak is \(peak.grouped), not 80,000") == (peak < 80_000))
+    }
+
+    /// One participant may use half of a shard's room, and the status warns when nine tenths of that are used.
+    @Test func theLedgerHasRoomForTheRefunds() throws {
+        let population = Population.generate(count: Testbed.participants)
+        var generator = try #require(
+            PaymentGenerator(
+                population: population, identities: [population.instructing.map(\.participant)], mix: .clearing,
+                seed: 1, day: .none, sequence: 0) as PaymentGenerator?)
+        var (sample, refunds) = (0.0, 0.0)
+        while sample < 100_000 {
+            guard case .payment = generator.next() else { continue }
+            let payment = generator.instruction
+            sample += 1
+            if payment.needsAuthorisation { generator.accepted(payment, identity: 0) }
+            if payment.kind == .refund, payment.id.debtor == population.instructing[0].participant { refunds += 1 }
+        }
+        let payments = [DemoPlan.usual.evening.load, DemoPlan.usual.midnight.load]
+            .map { Double($0.rate!) * ($0.warmUp + $0.seconds!) }.reduce(0, +)
+        #expect(refunds > 0 && payments * refunds / sample < 0.9 * Double(Limits.refundedPayments / 2))
+    }
+
+    private func surge(decided: UInt64, accepted: Double, _ change: (inout LoadResult) -> Void = { _ in }) -> [String] {
+        var load = LoadResult()
+        (load.seconds, load.sent, load.decidedInTime, load.acceptedPerSecond) = (8, 640_000, decided * 8, accepted)
+        change(&load)
+        return DemoFindings.surge(load, peak: 80_000)
+    }
+
+    @Test func theSurgeClaimsOnlyWhatItReached() {
+        #expect(surge(decided: 79_950, accepted: 76_000)[0] == "79,950 TPS for 8 s, of 80,000 offered")
+        #expect(surge(decided: 61_000, accepted: 58_000)[0].hasPrefix("61,000 TPS for 8 s: this machine fell behind"))
+        // Timeouts are decisions too.
+        #expect(surge(decided: 80_000, accepted: 50_000)[0].contains("fell behind"))
+        let full = surge(decided: 80_000, accepted: 75_000) {
+            ($0.rejected, $0.unknown) = (["notRefundable": 1_200], 3)
+        }
+        #expect(full.last == "1,200 refunds found no room in the ledger, 3 timed out")
+    }
+
+    private func screen(rates: [UInt64]) -> DemoScreen {
+        var screen = DemoScreen(title: "title")
+        screen.expect(.usual)
+        screen.seconds = rates.map { rate in
+            var second = LoadInterval()
+            (second.seconds, second.accepted) = (1, rate)
+            return second
+        }
+        return screen
+    }
+
+    @Test func theChartHasABarForEachSecond() {
+        var screen = screen(rates: [10_000, 0, 40_000, 80_000, 120_000])
+        screen.mark("kill", at: 1)
+        screen.steps[.audit] = Array(repeating: "text", count: 11)
+        let chart = """
+             80,000 TPS│         ██████
+                      0│▂▂▂   █████████
+                           ↑kill\u{20}
+            """
+        #expect(screen.summary(columns: 79)[1...3].joined(separator: "\n") == chart)
+    }
+
+    @Test(arguments: [0, 5, 18, 500])
+    func theScreenFitsEveryTerminal(seconds: Int) {
+        var screen = screen(rates: Array(repeating: 80_000, count: seconds))
+        screen.mark("kill", at: 3)
+        // The most that the steps say, with the console's address and the closing line.
+        for (step, count) in zip(DemoScreen.Step.allCases, [1, 1, 3, 4, 1, 1]) {
+            screen.steps[step] = Array(repeating: String(repeating: "x", count: 67), count: count)
+        }
+        screen.notes = ["console", "closing"]
+        #expect(screen.summary(columns: 79).count <= 15)
+        for (columns, rows) in [(79, 23), (200, 60), (39, 11), (1, 0)] {
+            let lines = screen.live(columns: columns, rows: rows)
+            #expect(lines.count <= rows && lines.allSatisfy { $0.displayWidth <= columns })
+        }
+    }
+}
