@@ -36,7 +36,7 @@ soak:
 chaos:
 	@scripts/chaos.sh
 
-# Uses the console in a real Chromium: kills a node with the button, looks for a payment, and heals the cluster. If
+# Uses the console in a real Chromium: pays, starts a load, stops a bank, kills a node, and heals the cluster. If
 # something fails, .build/console has a picture of the page. `scripts/screenshot.sh FILE` takes the README's picture.
 console-test:
 	@scripts/with-console.sh scripts/browser.py

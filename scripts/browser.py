@@ -6,8 +6,10 @@ with the system's Python, which has Debian's packages. scripts/with-console.sh r
 """
 
 import argparse
+import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -63,6 +65,7 @@ def click(browser, selector):
     """Clicks on the middle of an element, whatever lies on top of it."""
     def clicked():
         element = browser.find_element(By.CSS_SELECTOR, selector)
+        browser.execute_script("arguments[0].scrollIntoView({block: 'center'})", element)
         webdriver.ActionChains(browser, duration=0).click(element).perform()
         return True
     wait(browser, f"a click on {selector}", clicked)
@@ -91,17 +94,35 @@ def kill_leader(browser):
     return node
 
 
-def stopped_nodes():
-    """The nodes whose processes are gone. This bypasses the console."""
-    command = [ROOT / ".build/release/suanpan", "cluster", "status", "--json"]
-    status = subprocess.run(command, stdout=subprocess.PIPE, timeout=20)
-    return [node["id"] for node in json.loads(status.stdout)["nodes"] if node["state"] == "stopped"]
+def stop_bank(browser, bank):
+    """Injects the outage of a bank with the buttons of the page."""
+    enter(browser, f'#banks [data-bank="{bank}"]')
+    see(browser, "#inject:enabled", f"Stop bank {bank}")
+    click(browser, "#inject")
+    see(browser, f'#banks [data-key="{bank}"]', "offline", 30)
 
 
-def accepted_payment():
-    """The first accepted payment in the load's journal. `None` = the load has not written any yet."""
-    with open(WORK / "journal") as journal:
-        return next((json.loads(line)["id"] for line in journal if '"outcome":"accepted"' in line), None)
+def suanpan(*words):
+    """What a command prints. This bypasses the console."""
+    return subprocess.run([os.environ["SUANPAN"], *words], stdout=subprocess.PIPE, text=True, timeout=60).stdout
+
+
+def nodes():
+    return json.loads(suanpan("cluster", "status", "--json"))["nodes"]
+
+
+def accepted():
+    return sum(node["accepted"] or 0 for node in nodes())
+
+
+def settle(browser):
+    suanpan("window", "cut-off")
+    suanpan("settle")
+    see(browser, "#events", "1 is settled", 30)
+
+
+def text(browser, selector):
+    return browser.execute_script("return document.querySelector(arguments[0])?.innerText ?? ''", selector)
 
 
 def first_paint(browser, address):
@@ -125,6 +146,35 @@ def errors(browser):
     return [entry["message"] for entry in log if entry["level"] == "SEVERE" or entry["source"] == "console-api"]
 
 
+def test_payments(browser):
+    see(browser, "#clearing", "Available liquidity of the largest payers in CNY")
+    enter(browser, "[data-pay]")
+    see(browser, "#trace", "CNY 52.00")
+    payment = browser.find_element(By.ID, "payment-id").get_attribute("value")
+    # The simulated bank declines a few payments.
+    outcome = text(browser, "#trace .lead").split()[1]
+    assert outcome in suanpan("payment", payment), f"the page says that {payment} is {outcome}, but the cluster does not"
+    click(browser, "#traced [type=reset]")
+    see(browser, f'#payments [data-key="{payment}"]', "Bank 17")
+    enter(browser, f'[data-trace="{payment}"]')
+    see(browser, "#trace", outcome)
+    click(browser, "#traced [type=reset]")
+
+    enter(browser, '[data-load="1000"]')
+    see(browser, "#controls", "1,000 TPS")
+    see(browser, "#rejections", "account insufficient funds AM04", 30)
+    see(browser, '#banks [data-key="17"]', "online", 30)
+    wait(browser, "the usual success rate", lambda: re.search(r"\b9\d\.\d%", text(browser, "#health")), 40)
+    wait(browser, "the resources of six nodes", lambda: text(browser, "#nodes").count("MB/s") == 6)
+    settle(browser)
+    stop_bank(browser, 17)
+    see(browser, "#rejections", "debtor offline AB07")
+    for width in [390, 800, 1400]:
+        resize(browser, width, 900)
+        wide = browser.execute_script("return document.documentElement.scrollWidth")
+        assert wide <= width, f"in a window of {width} pixels, the page needs {wide}"
+
+
 def test(browser, address):
     # Chromium's own start page has made requests too.
     browser.get("about:blank")
@@ -141,15 +191,21 @@ def test(browser, address):
         .reduce((sum, entry) => sum + entry.decodedBodySize, 0)""")
     assert 0 < size < 150_000, f"the page and its files have {size} bytes, and 150000 is the limit"
 
+    test_payments(browser)
     node = kill_leader(browser)
-    assert stopped_nodes() == [int(node)], f"the page says that node {node} is stopped, but the cluster does not"
+    stopped = [one["id"] for one in nodes() if one["state"] == "stopped"]
+    assert stopped == [int(node)], f"the page says that node {node} is stopped, but the cluster does not"
     wait(browser, "another leader of shard 1", lambda: leader(browser) not in [None, node])
-
-    enter(browser, "#payment-id", wait(browser, "an accepted payment in the load's journal", accepted_payment, 20))
-    see(browser, "#trace", "accepted")
+    see(browser, "#events", "is elected to lead")
 
     enter(browser, '[data-heal="all"]')
     see(browser, "#health", "replicas in sync", 30)
+    see(browser, '#banks [data-key="17"]', "online", 30)
+    enter(browser, '[data-load="stop"]')
+    see(browser, "#events", "Load ended")
+    before = accepted()
+    enter(browser, '[data-load="1000"]')
+    wait(browser, "payments of the second load", lambda: accepted() > before + 500, 30)
 
     requested = requests(browser)
     foreign = [url for url in requested if not url.startswith((address.split("#")[0], "about:", "data:"))]
@@ -159,20 +215,40 @@ def test(browser, address):
 
     os.kill(int(os.environ["CONSOLE_PROCESS"]), signal.SIGTERM)
     see(browser, "#problem", "the console has ended")
+    wait(browser, "the end of the console's load", lambda: accepted() == accepted() == accepted())
     print(f"The console works. Its page has {size / 1000:.0f} KB, and shows something after {paint:.0f} ms.")
 
 
+@contextlib.contextmanager
+def load(rate):
+    """A load that is not the console's, so that the picture shows the buttons that start one."""
+    command = [os.environ["SUANPAN"], "load", "--rate", rate, "--duration", "3m"]
+    with open(WORK / "load.log", "w") as log, subprocess.Popen(command, stdout=log, stderr=log) as process:
+        try:
+            yield
+        finally:
+            process.kill()
+
+
 def take_picture(browser, address, width, file):
+    def wait_until(seconds):
+        wait(browser, "the clock", lambda: browser.execute_script("return performance.now()") > 1e3 * seconds, seconds)
+
     browser.get(address)
-    see(browser, "#health", "replicas in sync")
-    wait(browser, "half a minute in the charts", lambda: browser.execute_script("return performance.now() > 30e3"), 40)
+    # A headless machine has no font of a desktop.
+    browser.execute_script("document.body.style.fontFamily = 'Inter'")
+    wait_until(25)
+    settle(browser)
+    stop_bank(browser, 20)
+    wait_until(40)
     kill_leader(browser)
-    see(browser, "#health", "failed over")
+    see(browser, "#events", "is elected to lead")
+    wait_until(browser.execute_script("return performance.now()") / 1e3 + 5)
     # The mouse and the focus would leave marks on the picture.
     browser.execute_cdp_cmd("Input.dispatchMouseEvent", {"type": "mouseMoved", "x": 0, "y": 0})
     end = browser.execute_script("""document.activeElement.blur();
         scrollTo(0, 0);
-        return Math.ceil(document.querySelector('.desk').getBoundingClientRect().bottom)""")
+        return Math.ceil(document.querySelector('.desk:has(#map)').getBoundingClientRect().bottom)""")
     resize(browser, width, end + 16)
     Path(file).write_bytes(browser.get_screenshot_as_png())
     # The page has few colours, so 256 are enough, and keep the file small.
@@ -183,6 +259,7 @@ def main():
     parser = argparse.ArgumentParser(description="Tests the console. scripts/with-console.sh has to run this program.")
     parser.add_argument("--picture", metavar="FILE", help="take a picture of the console instead")
     parser.add_argument("--width", type=int, default=1400)
+    parser.add_argument("--rate", default="20000", help="the load in the picture, in TPS")
     parser.add_argument("--dark", action="store_true")
     options = parser.parse_args()
     address = os.environ["CONSOLE_ADDRESS"]
@@ -192,7 +269,8 @@ def main():
         try:
             resize(browser, options.width, 900)
             if options.picture:
-                take_picture(browser, address, options.width, options.picture)
+                with load(options.rate):
+                    take_picture(browser, address, options.width, options.picture)
             else:
                 test(browser, address)
         except (AssertionError, WebDriverException, OSError) as failure:

@@ -82,6 +82,14 @@ struct ClearingTests {
         #expect(!html.contains("no node responds"))
     }
 
+    @Test func cutOffsAndSettlementsAreEvents() {
+        var (state, earlier) = (ConsoleState(), snapshot)
+        earlier.windows = [(WindowID(11), "open"), (WindowID(10), "settled")]
+        for one in [earlier, snapshot, snapshot] { state.update(.success(one)) }
+        let events = state["events"].split(separator: /\s?\d\d:\d\d:\d\d\s/)
+        #expect(events == ["window 11 is settled: 14,873 payments", "cut-off of window 11"])
+    }
+
     @Test func aClusterWithoutWindows() {
         #expect(ClearingSnapshot().markup.html.contains("No settlement window is known yet."))
     }

@@ -106,7 +106,9 @@ struct PageTests {
         let name = "<script>'&"
         var state = ConsoleState()
         state.update(try snapshot(cities: [name, "Beijing"]))
-        state.note(name)
+        var faulty = try snapshot(cities: [name, "Beijing"], second: 2)
+        faulty.faults = [try .kill(of: 1, number: 1, text: name)]
+        state.update(faulty)
         var all = sections(state)
         #expect(all["map"]?.contains("data-target='site:&lt;script&gt;&#39;&amp;'") == true)
         state.fail(name)
@@ -156,7 +158,8 @@ struct PageTests {
         #expect(bar.contains("kill of node 3") && bar.contains("data-heal='7'") && bar.contains("data-heal='all'"))
         let shown = sections(snapshot, isReadOnly: true)
         #expect(shown["faults"]?.contains("kill of node 3") == true)
-        for name in ["faults", "map"] { #expect(shown[name]?.contains("button") == false, "\(name)") }
+        for (name, html) in shown { #expect(!html.contains("button"), "\(name)") }
+        #expect(sections(snapshot)["controls"]?.contains("data-pay") == true)
     }
 
     @Test func ofManyShardsOnlyThoseWithAProblemHaveARow() throws {
@@ -176,6 +179,28 @@ struct PageTests {
         state.update(try snapshot(accepted: 5_000, second: 3))
         // 6 nodes with 2,000 each.
         #expect(sections(state)["health"]?.contains(">12,000<") == true)
+    }
+
+    @Test func eventsComeFromComparingPolls() throws {
+        var (state, now) = (ConsoleState(), try snapshot())
+        state.update(now)
+        #expect(state["events"].hasPrefix("Nothing has happened"))
+        now.faults = [try active(.kill(.node(NodeID(2))))]
+        now.status.nodes[1].state = .stopped
+        now.status.shards[0].leader = nil
+        state.update(now)
+        (now.status.shards[0].leader, now.status.shards[0].term, now.status.shards[0].failoverMs) = (3, 2, 41.8)
+        now.faults = []
+        for _ in 0..<2 { state.update(now) }
+        let events = [
+            "node 3 is elected to lead shard 1, after 42 ms", "healed: kill of node 2", "no leader in shard 1",
+            "node 2 is stopped", "injected: kill of node 2",
+        ]
+        #expect(state["events"].split(separator: /\s?\d\d:\d\d:\d\d\s/).map { String($0) } == events)
+        // Nobody has looked for a minute, so the times of these changes are not known.
+        let before = state["events"]
+        state.update(try snapshot(second: 61))
+        #expect(state["events"] == before)
     }
 
     @Test func ledgerChecks() throws {

@@ -9,6 +9,8 @@ import NIOCore
 import Reports
 import SuanpanClient
 import Synchronization
+import Wire
+import Workload
 
 /// A cluster that does what the test says. It has three nodes and two shards, and node 1 leads everything.
 final class ScriptedCluster: ConsoleSource {
@@ -22,6 +24,11 @@ final class ScriptedCluster: ConsoleSource {
         /// Whether each poll shows something new.
         var isRestless = false
         var begun: [Fault] = []
+        /// What a subscription gets every millisecond, and how many lines all subscriptions have got.
+        var lines: [FeedLine] = []
+        var sentLines = 0
+        var subscriptions = 0
+        var loads: [LoadPlan] = []
         var calls: [String: Int] = [:]
         var running: [String: Int] = [:]
         /// The most calls of one name at the same time.
@@ -87,6 +94,31 @@ final class ScriptedCluster: ConsoleSource {
 
     func clearing() throws -> ClearingSnapshot { try call("clearing") { _ in ClearingSnapshot() } }
 
+    func meters() throws -> [UInt32: NodeMeters] { try call("meters") { _ in [:] } }
+
+    func follow(withRecent: Bool, _ receive: @Sendable ([FeedLine]) async -> Bool) async throws {
+        try call("follow") { $0.subscriptions += 1 }
+        defer { change { $0.subscriptions -= 1 } }
+        var lines: [FeedLine] = []
+        repeat {
+            try await Task.sleep(for: .milliseconds(1))
+            change { state in
+                lines = state.lines
+                state.sentLines += lines.count
+            }
+        } while await receive(lines)
+    }
+
+    func outcomes(of ids: [TransactionID]) -> [Decision] { [] }
+
+    func pay() throws -> TransactionID { try call("command") { _ in FeedLine.of(bank: 17, 42, .accepted).payment.id } }
+
+    func load(_ plan: LoadPlan) async throws -> LoadResult {
+        try call("command") { $0.loads.append(plan) }
+        defer { change { $0.loads.removeLast() } }
+        while true { try await Task.sleep(for: .seconds(60)) }
+    }
+
     func payment(_ id: TransactionID) throws -> Markup {
         try call("payment") { _ in "trace of \(id.description)" }
     }
@@ -109,6 +141,34 @@ final class ScriptedCluster: ConsoleSource {
             state.faults.removeAll { ended.contains($0) }
             return ended
         }
+    }
+}
+
+extension FeedLine {
+    /// A payment of CNY 52.00 to participant 2, which its debtor authorises.
+    static func of(bank: UInt32, _ sequence: UInt64, _ outcome: Outcome, atMs time: UInt64 = 0) -> FeedLine {
+        let id = TransactionID(
+            debtor: ParticipantID(bank), instructing: ParticipantID(1), day: BusinessDay(20_780), sequence: sequence)
+        var payment = Instruction(
+            id: id, kind: .gatewayPayment, amount: 5_200, currency: 156, creditor: ParticipantID(2))
+        payment.requestAuthorisation()
+        let decision = Decision(
+            outcome: outcome, status: .decided, slot: 0, window: WindowID(1), index: LogIndex(1), shard: ShardID(1),
+            ledgerTime: WallTime(1_000 * time))
+        return FeedLine(decision, payment)
+    }
+}
+
+extension Markup {
+    /// What people read: the words without the tags.
+    var words: String {
+        html.replacing(/<[^>]*>/, with: " ").split(whereSeparator: \.isWhitespace).joined(separator: " ")
+    }
+}
+
+extension ConsoleState {
+    subscript(section: String) -> String {
+        sections(isReadOnly: false).first { $0.name == section }?.markup.words ?? ""
     }
 }
 
@@ -136,7 +196,6 @@ final class OpenConsole {
         var limits = ConsoleLimits()
         limits.pollInterval = .milliseconds(2)
         limits.clearingInterval = .milliseconds(2)
-        limits.elections = .milliseconds(20)
         change(&limits)
         cluster = try ScriptedCluster()
         let console = try await ConsoleServer(source: cluster, port: 0, isReadOnly: isReadOnly, limits: limits)

@@ -11,6 +11,7 @@ import Testing
 struct ServerTests {
     private nonisolated static let payment = "GET /payment/104-7-20261123-42"
     private nonisolated static let kill = #"{"kill": "3"}"#
+    private nonisolated static let paying = ["POST /payments", "POST /load", "DELETE /load"]
 
     // MARK: - Responses
 
@@ -28,6 +29,7 @@ struct ServerTests {
     @Test func responsesOfTheSource() async throws {
         let console = try await OpenConsole()
         #expect(console.fetch(Self.payment).contains("trace of 104-7-20261123-42"))
+        #expect(console.fetch("POST /payments", body: "{}").hasSuffix(#"{"id":"17-1-20261123-42"}"#))
     }
 
     @Test func commands() async throws {
@@ -100,7 +102,7 @@ struct ServerTests {
         #expect(console.token.wholeMatch(of: #/[0-9a-f]{32}/#) != nil)
         let other = try await OpenConsole()
         #expect(other.token != console.token)
-        let lines = ["GET /events", Self.payment, "POST /faults/plan", "POST /faults", "DELETE /faults"]
+        let lines = ["GET /events", Self.payment, "POST /faults/plan", "POST /faults", "DELETE /faults"] + Self.paying
         for token in ["", String(console.token.dropLast()), console.token + "0", other.token] {
             for line in lines {
                 let response = console.fetch(line, ["X-Suanpan-Token": token], body: Self.kill)
@@ -136,6 +138,9 @@ struct ServerTests {
         #expect(console.fetch("POST /faults", body: Self.kill + long).hasPrefix("HTTP/1.1 413"))
         let wrong = console.fetch("POST /faults", body: #"{"kill": "everybody"}"#)
         #expect(wrong.hasPrefix("HTTP/1.1 400") && wrong.contains(#"{"error":"'everybody' is no target; give node "#))
+        for body in ["", "{}", #"{"rate": 0}"#, #"{"rate": 80001}"#, #"{"rate": "100"}"#] {
+            #expect(console.fetch("POST /load", body: body).hasPrefix("HTTP/1.1 400"))
+        }
         let id = console.fetch("GET /payment/42")
         #expect(id.hasPrefix("HTTP/1.1 400") && id.contains("'42' is no transaction id"))
         #expect(console.cluster.wait { $0.begun.isEmpty })
@@ -143,7 +148,7 @@ struct ServerTests {
 
     @Test func aConsoleThatOnlyShows() async throws {
         let console = try await OpenConsole(isReadOnly: true)
-        for line in ["POST /faults/plan", "POST /faults", "DELETE /faults", "DELETE /faults/1"] {
+        for line in ["POST /faults/plan", "POST /faults", "DELETE /faults", "DELETE /faults/1"] + Self.paying {
             let response = console.fetch(line, body: Self.kill)
             #expect(response.hasPrefix("HTTP/1.1 403") && response.contains("without --read-only"))
         }
@@ -197,8 +202,7 @@ struct ServerTests {
             // Otherwise the next event would show that it has left.
             limits.pollInterval = .seconds(3_600)
         }
-        #expect(console.cluster.wait { $0.calls["snapshot"] == 1 })
-        _ = console.watch().receive(until: "}\n\n")
+        _ = console.watch().receive(until: "has a leader")
         #expect(console.cluster.wait { _ in console.fetch("GET /").hasPrefix("HTTP/1.1 200") })
     }
 

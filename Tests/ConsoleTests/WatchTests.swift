@@ -1,7 +1,10 @@
 import Console
+import Glibc
 import HTTP
 import LocalCluster
 import Testing
+import Wire
+import Workload
 
 /// The events of the console: what browsers receive from the cluster. Serialised: real ports.
 @MainActor @Suite(.serialized)
@@ -15,13 +18,11 @@ struct WatchTests {
 
     @Test func firstEverythingThenWhatHasChanged() async throws {
         let console = try await OpenConsole()
-        #expect(console.cluster.wait { $0.calls["snapshot"] ?? 0 > 2 })
         let browsers = [console.watch(), console.watch()]
-        for browser in browsers { _ = browser.receive(until: "data: ") }
+        for browser in browsers { _ = browser.receive(until: "has a leader") }
         _ = console.fetch("POST /faults", body: Self.kill)
         for browser in browsers {
-            // Comes some polls after the fault itself.
-            let text = browser.receive(until: "no shard lost its leader")
+            let text = browser.receive(until: "data-heal")
             #expect(text.contains("Content-Type: text/event-stream"))
             let events = text.split(separator: "data: ").dropFirst().map(Self.sections)
             #expect(events.first?.count == 6)
@@ -31,9 +32,6 @@ struct WatchTests {
 
     @Test func theConsolePollsOnceAtATime() async throws {
         let console = try await OpenConsole()
-        #expect(console.cluster.wait { $0.calls["snapshot"] ?? 0 > 20 })
-        // Nobody reads them yet.
-        #expect(console.cluster.wait { $0.calls["clearing"] == nil })
         let browser = console.watch()
         for _ in 0..<5 { _ = console.fetch("POST /faults", body: Self.kill) }
         #expect(console.cluster.wait { $0.calls["clearing"] ?? 0 > 5 })
@@ -67,25 +65,57 @@ struct WatchTests {
         #expect(reader.receive(until: "kill of node 1").contains("kill of node 1"))
     }
 
-    @Test func thePageSaysWhatAFaultAffected() async throws {
+    @Test func withoutABrowserTheClusterIsAskedNothing() async throws {
         let console = try await OpenConsole()
-        #expect(console.cluster.wait { $0.calls["snapshot"] ?? 0 > 2 })
-        let browser = console.watch()
         _ = console.fetch("POST /faults", body: Self.kill)
-        let idle = "kill of node 1: no shard lost its leader"
-        #expect(browser.receive(until: idle).contains(idle))
-        console.cluster.change { state in
-            state.effect = { status in
-                status.shards[0].leader = 3
-                status.shards[0].failoverMs = 41.8
-                status.shards[1].leader = nil
+        try await Task.sleep(for: .milliseconds(50))
+        #expect(console.cluster.wait { $0.calls == ["command": 1] })
+        for _ in 0..<2 {
+            var browser: Caller? = console.watch()
+            #expect(browser?.receive(until: "data:").isEmpty == false)
+            #expect(console.cluster.wait { $0.subscriptions == 1 && $0.calls["meters"] != nil })
+            browser = nil
+            #expect(console.cluster.wait { $0.subscriptions == 0 })
+            // The last polls may still be under way. Then many intervals pass without a call.
+            let isQuiet = comesTrue {
+                console.cluster.change { $0.calls = [:] }
+                usleep(100_000)
+                var calls = 0
+                console.cluster.change { calls = $0.calls.count }
+                return calls == 0
             }
+            #expect(isQuiet)
         }
-        _ = console.fetch("POST /faults", body: Self.kill)
-        let affected = "kill of node 1: shard 1 failed over within 42 ms, shard 2 lost quorum"
-        #expect(browser.receive(until: affected).contains(affected))
-        _ = console.fetch("DELETE /faults/2")
-        #expect(browser.receive(until: "healed: kill of node 1").contains("healed: kill of node 1"))
+    }
+
+    @Test func manyPaymentsAreOnlySampled() async throws {
+        let console = try await OpenConsole { $0.clearingInterval = .seconds(3_600) }
+        console.cluster.change { $0.lines = (1...300).map { .of(bank: 17, $0, .accepted) } }
+        let browser = console.watch()
+        #expect(browser.receive(until: "-300'").contains("CNY 52.00"))
+        #expect(console.cluster.wait { $0.subscriptions == 0 && (1_000...2_400).contains($0.sentLines) })
+    }
+
+    @Test func aLoadIsBoundedAndEndsWithTheConsole() async throws {
+        let console = try await OpenConsole()
+        let browser = console.watch()
+        #expect(console.fetch("POST /load", body: #"{"rate": 80000}"#).hasPrefix("HTTP/1.1 200"))
+        #expect(console.cluster.wait { $0.loads == [.rate(80_000, seconds: 30)] })
+        #expect(browser.receive(until: "data-load='stop'").contains("80,000 TPS for 30 s"))
+        #expect(console.fetch("POST /load", body: #"{"rate": 100}"#).hasPrefix("HTTP/1.1 409"))
+        #expect(console.fetch("DELETE /load").hasPrefix("HTTP/1.1 200"))
+        #expect(console.fetch("POST /load", body: #"{"rate": 100}"#).hasPrefix("HTTP/1.1 200"))
+        #expect(console.cluster.wait { $0.loads == [.rate(100, seconds: 600)] })
+        console.server.cancel()
+        await console.server.value
+        console.cluster.change { #expect($0.loads.isEmpty) }
+    }
+
+    @Test func aLoadThatFailsSaysWhy() async throws {
+        let console = try await OpenConsole()
+        console.cluster.change { $0.problem = "no banks" }
+        _ = console.fetch("POST /load", body: #"{"rate": 100}"#)
+        #expect(console.watch().receive(until: "load failed").contains("load failed: no banks"))
     }
 
     @Test func theEndOfTheConsoleEndsTheEvents() async throws {

@@ -1,4 +1,5 @@
 import ClearingModel
+import Engine
 import TestKit
 import Testing
 import Wire
@@ -116,6 +117,16 @@ struct AuthorisationTests {
         #expect(scenario.decide(request)?.outcome == .reserved)
         #expect(scenario.refusal(request.expiring) == .notSupported)
         #expect(scenario.query(request.id)?.outcome == .reserved)
+    }
+
+    @Test("count once in the metrics when they time out, and a query does not count")
+    func countedTimeout() {
+        let request = debit(1, timeout: 10)
+        #expect(scenario.decide(request)?.outcome == .reserved)
+        cluster.run(milliseconds: 3_000)
+        for _ in 0..<2 { #expect(scenario.query(request.id)?.outcome == .debtorTimeout) }
+        let counts = cluster.machines.compactMap { $0.engine?.metrics.outcomes[Int(Outcome.debtorTimeout.rawValue)] }
+        #expect(counts.reduce(0, +) == 1)
     }
 
     @Test("still wait after a response that differs from the payment")

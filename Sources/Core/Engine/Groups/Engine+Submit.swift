@@ -83,7 +83,10 @@ extension Engine {
     /// reply must wait for the duplicate check. The same can happen if the business day of a record has closed.
     func respond(_ request: PendingRequest, of entry: RaftEntry, shard: ClearingShard, decisions: ArraySlice<Decision>)
     {
-        if request.reply.isNobody { return shard.isEndingOverdue = false }
+        if request.reply.isNobody {
+            metrics.count(decisions)
+            return shard.isEndingOverdue = false
+        }
         for decision in decisions
         where decision.statusCode == SubmitStatus.needsDuplicateCheck.rawValue
             || decision.outcomeCode == Outcome.dayClosed.rawValue
@@ -98,7 +101,7 @@ extension Engine {
 
     func send(_ decisions: ArraySlice<Decision>, _ type: FrameType, shard: ShardID, to reply: ReplyAddress) {
         guard let connection = connections[reply.connection] else { return }
-        metrics.count(decisions)
+        if type == .submitReply { metrics.count(decisions) }
         connection.output.write { writer in
             decisions.withUnsafeBufferPointer {
                 Decisions.encode(type, request: reply.request, shard: shard, $0, into: &writer)

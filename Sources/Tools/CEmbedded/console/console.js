@@ -71,8 +71,8 @@ function show(sections) {
     fresh.innerHTML = html;
     patch(part(id), fresh.content);
   }
-  // The first gauge is the state of the cluster. The payments beside it change too often to be read aloud.
-  const state = part('health').firstElementChild;
+  // The other gauges change too often to be read aloud.
+  const state = part('health').querySelector('[data-key=Cluster]');
   const text = state?.textContent.trim().replace(/\s+/g, ' ') ?? '';
   if (part('spoken').textContent !== text) part('spoken').textContent = text;
   document.title = `${state?.querySelector('.value')?.textContent ?? 'console'} · Suanpan`;
@@ -132,6 +132,9 @@ const linkFaults = [
   ['Reset', 'The connections are reset each time they reconnect.', 'Reset the links between',
     (from, to) => ({reset: {from, to}})],
 ];
+const bankFaults = [
+  ['Outage', 'The simulated bank responds to no authorisation request.', 'Stop', bank => ({bank})],
+];
 /** These work on every cluster. The others need nodes that take faults. */
 const processFaults = ['kill', 'pause', 'powerOff', 'restart'];
 
@@ -145,11 +148,11 @@ function make(name, properties, ...children) {
 }
 
 function openDialog(element) {
-  const {target, link, name} = element.dataset;
-  const ends = link ? link.split(' ') : [target];
+  const {target, link, bank, name} = element.dataset;
+  const ends = link ? link.split(' ') : [target ?? bank];
   // The server explains here how nodes learn to take faults. If they do already, there is no such element.
-  const gates = part('gates')?.textContent ?? '';
-  const choices = (link ? linkFaults : nodeFaults).map(([title, about, words, fault]) => {
+  const gates = bank ? '' : part('gates')?.textContent ?? '';
+  const choices = (link ? linkFaults : bank ? bankFaults : nodeFaults).map(([title, about, words, fault]) => {
     const meant = fault(...ends);
     const disabled = gates !== '' && !processFaults.includes(Object.keys(meant)[0]);
     const input = make('input', {type: 'radio', name: 'fault', disabled});
@@ -157,7 +160,7 @@ function openDialog(element) {
     return make('label', {}, input, make('b', {textContent: title}), make('span', {textContent: about}));
   });
   part('dialog-title').textContent = name;
-  part('dialog-state').textContent = element.querySelector('title').textContent;
+  part('dialog-state').textContent = element.querySelector('title')?.textContent ?? '';
   part('choices').replaceChildren(...choices, make('p', {className: 'soft', textContent: gates}));
   part('preview').replaceChildren();
   part('dialog-refused').textContent = '';
@@ -177,7 +180,7 @@ async function preview(fault, words) {
     const {effects} = await (await request('/faults/plan', 'POST', fault)).json();
     // The user may have chosen another fault meanwhile.
     if (command !== fault) return;
-    const lines = effects.length > 0 ? effects : ['No effect is expected.'];
+    const lines = effects.length > 0 ? effects : ['No effect on the shards is expected.'];
     part('preview').replaceChildren(make('ul', {}, ...lines.map(text => make('li', {textContent: text}))));
     part('inject').disabled = false;
   } catch (error) {
@@ -207,25 +210,35 @@ part('dialog').addEventListener('click', event => {
 // Clicks on what the server has drawn
 
 async function press(element) {
-  const {heal} = element.dataset;
+  const {heal, load, pay, trace: id} = element.dataset;
   if (heal) {
     await request(heal === 'all' ? '/faults' : `/faults/${heal}`, 'DELETE');
+  } else if (load) {
+    await (load === 'stop' ? request('/load', 'DELETE') : request('/load', 'POST', {rate: Number(load)}));
+  } else if (pay !== undefined) {
+    await trace((await (await request('/payments', 'POST', {})).json()).id);
+  } else if (id) {
+    await trace(id);
   } else {
     openDialog(element);
   }
 }
 
+/** The elements whose commands are under way. A double click must not pay twice. */
+const busy = new Set();
+
 document.addEventListener('click', async event => {
-  const element = event.target.closest('[data-target], [data-link], [data-heal]');
-  if (!element) return;
+  const element = event.target.closest(
+    '[data-target], [data-link], [data-bank], [data-heal], [data-load], [data-pay], [data-trace]');
+  if (!element || busy.has(element)) return;
   part('refused').textContent = '';
-  element.disabled = 'heal' in element.dataset;
+  busy.add(element);
   try {
     await press(element);
   } catch (error) {
     part('refused').textContent = error.message;
   }
-  element.disabled = false;
+  busy.delete(element);
 });
 document.addEventListener('keydown', event => {
   const isButton = event.target.getAttribute?.('role') === 'button';
@@ -234,16 +247,22 @@ document.addEventListener('keydown', event => {
   event.target.dispatchEvent(new MouseEvent('click', {bubbles: true}));
 });
 
-part('payment').addEventListener('submit', async event => {
-  event.preventDefault();
+async function trace(id) {
+  part('payment-id').value = id;
   part('trace').textContent = 'Querying the nodes…';
   try {
-    const response = await request(`/payment/${encodeURIComponent(part('payment-id').value.trim())}`);
-    part('trace').innerHTML = await response.text();
+    part('trace').innerHTML = await (await request(`/payment/${encodeURIComponent(id)}`)).text();
   } catch (error) {
     part('trace').textContent = error.message;
   }
+  part('traced').scrollIntoView({block: 'nearest'});
+}
+
+part('payment').addEventListener('submit', event => {
+  event.preventDefault();
+  trace(part('payment-id').value.trim());
 });
+part('payment').addEventListener('reset', () => part('trace').replaceChildren());
 
 // A new address has a new token.
 addEventListener('hashchange', () => location.reload());

@@ -1,15 +1,16 @@
 import ArgumentParser
 import CommandSupport
 import Console
+import Experiments
 import LocalCluster
 
 struct ConsoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "console", abstract: "Watch the cluster in a browser, and inject faults.",
+        commandName: "console", abstract: "Watch payments and nodes in a browser, send load, and inject faults.",
         discussion: """
             Open the address that the command prints. The part after '#' is the access token: keep it secret.
 
-            Ctrl-C ends the console. The cluster stays as it is, and so do injected faults.
+            Ctrl-C ends the console and its load. The cluster stays as it is, and so do injected faults.
 
             Example:
               suanpan console --port 0
@@ -19,12 +20,12 @@ struct ConsoleCommand: AsyncParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Option(in: 0...65_535, help: "The port of the page on 127.0.0.1; 0 = any free port.")
     var port = ConsoleCommand.usualPort
-    @Flag(help: "Only show the cluster: no fault injection.") var readOnly = false
+    @Flag(help: "Only show the cluster: no faults, load or payments.") var readOnly = false
 
     func run() async throws {
         let workspace = location.workspace
         try workspace.requireNodesHere()
-        let source = ClusterSource(workspace)
+        let source = ClusterSource(workspace) { try await workspace.loadConfiguration(plan: $0) }
         try await untilInterrupted { [port, readOnly] in
             let server = try await ConsoleServer(source: source, port: port, isReadOnly: readOnly)
             Terminal.out(server.address)

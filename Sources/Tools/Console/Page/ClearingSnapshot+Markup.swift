@@ -61,16 +61,18 @@ extension ClearingSnapshot {
     }
 
     private func row(_ participant: ParticipantID, _ bar: Bars, _ text: String) -> Markup {
-        // <bdi> keeps a name in a right-to-left script from reordering the text around it.
-        let name: Markup = " <bdi>\(names[participant] ?? "")</bdi>"
-        return """
-            <tr><td class='participant'><span class='soft'>\(participant.description)</span>\(name)</td>\
-            <td>\(bar.markup)</td><td class='number'>\(text)</td></tr>
-
-            """
+        "<tr>\(names.cell(participant))<td>\(bar.markup)</td><td class='number'>\(text)</td></tr>\n"
     }
 
     private func table(_ title: String, _ rows: [Markup]) -> Markup {
         "<div>\n<h3>\(title)</h3>\n<table>\n\(rows)</table>\n</div>\n"
+    }
+}
+
+extension [ParticipantID: String] {
+    /// A participant's name and id, in a cell of a table.
+    func cell(_ id: ParticipantID) -> Markup {
+        // <bdi> keeps a name in a right-to-left script from reordering the text around it.
+        "<td class='participant'><bdi>\(self[id] ?? "")</bdi> <span class='soft'>\(id.description)</span></td>"
     }
 }

@@ -1,35 +1,48 @@
+import ClearingModel
 import LocalCluster
 import Reports
+import Workload
 
-/// What the console has seen, and the parts of the page that show it. Whatever is new comes in through `update`.
+/// What the console has seen, and the parts of the page that show it.
 package struct ConsoleState: Sendable {
-    /// A note stays for so many polls: a minute.
-    private static let notePolls = 120
-    private static let mostNotes = 3
+    /// In nanoseconds. After a longer time without a poll, nobody knows when the changes happened.
+    private static let longestGap: UInt64 = 15_000_000_000
 
+    package var sample = PaymentSample()
+    /// The load that the console sends; `nil` = none.
+    var load: LoadPlan.Step?
+    var events = EventList()
     private var snapshot: ClusterSnapshot?
     /// Why the last poll failed; `nil` = it did not.
     private var error: String?
     private var history = ConsoleHistory()
+    private var traffic = Traffic()
     private var clearing: ClearingSnapshot?
     /// Why the last poll of the settlement windows failed; `nil` = it did not.
     private var clearingError: String?
-    /// What happened lately, and how many polls ago.
-    private var notes: [(text: String, polls: Int)] = []
 
     package init() {}
 
     package mutating func update(_ snapshot: ClusterSnapshot) {
+        if let last = self.snapshot, snapshot.time > last.time + Self.longestGap {
+            (self.snapshot, history, clearing) = (nil, ConsoleHistory(), nil)
+        }
+        events.compare(snapshot, with: self.snapshot)
         self.snapshot = snapshot
         error = nil
         history.add(snapshot)
-        notes = notes.map { (text: $0.text, polls: $0.polls + 1) }.filter { $0.polls < Self.notePolls }
+    }
+
+    /// - Parameter time: in nanoseconds of the monotonic clock.
+    package mutating func update(_ meters: [UInt32: NodeMeters], time: UInt64) {
+        traffic.add(meters, at: Double(time) / 1e9)
     }
 
     /// If the console could not poll the windows, the page says why, and shows in grey what it knew before.
     package mutating func update(_ clearing: Result<ClearingSnapshot, any Error>) {
         switch clearing {
         case .success(let snapshot):
+            events.compare(snapshot, with: self.clearing)
             self.clearing = snapshot
             clearingError = nil
         case .failure(let error): clearingError = "\(error)"
@@ -39,17 +52,19 @@ package struct ConsoleState: Sendable {
     /// The console could not poll the cluster. What it saw before stays on the page, in grey.
     package mutating func fail(_ error: String) { self.error = error }
 
-    /// Shows a notice: for example, that a fault has ended.
-    package mutating func note(_ text: String) {
-        notes = Array((notes + [(text: text, polls: 0)]).suffix(Self.mostNotes))
-    }
-
     /// The content of each part of the page. The names are the ids of its elements.
     package func sections(isReadOnly: Bool) -> [(name: String, markup: Markup)] {
-        [
-            (name: "health", markup: "\(top)\(news)"),
+        let names = clearing?.names ?? [:]
+        return [
+            (name: "health", markup: top),
+            (name: "controls", markup: isReadOnly ? "" : LoadButtons(running: load).markup),
             (name: "faults", markup: FaultBar(faults: snapshot?.faults ?? [], isReadOnly: isReadOnly).markup),
+            (name: "payments", markup: draw { _ in sample.payments(names) }),
+            (name: "rejections", markup: draw { _ in traffic.rejections }),
+            (name: "banks", markup: draw { _ in sample.banks(names, isReadOnly: isReadOnly) }),
+            (name: "events", markup: events.markup),
             (name: "map", markup: draw { ClusterMap($0, isReadOnly: isReadOnly).markup }),
+            (name: "nodes", markup: draw { traffic.nodes($0.status) }),
             (name: "shards", markup: draw { ShardTable(status: $0.status).markup }),
             (name: "charts", markup: draw { _ in history.markup }),
             (name: "clearing", markup: windows),
@@ -70,11 +85,6 @@ package struct ConsoleState: Sendable {
     private var top: Markup {
         if let error { return Gauge(name: "Cluster", value: "unknown", mark: .bad, facts: ["\(error)"]).markup }
         guard let snapshot else { return "<p class='soft'>Querying the nodes…</p>" }
-        return HealthPanel(snapshot: snapshot, rate: history.acceptedPerSecond).markup
-    }
-
-    private var news: Markup {
-        let lines = notes.map { note -> Markup in "<p>\(note.text)</p>\n" }
-        return lines.isEmpty ? "" : "<div class='news' role='status'>\n\(lines)</div>"
+        return HealthPanel(snapshot: snapshot, rate: history.acceptedPerSecond, success: traffic.successRate).markup
     }
 }

@@ -3,13 +3,14 @@ import LocalCluster
 import Reports
 import Wire
 
-/// The top of the page: the state of the cluster, its payments, and the ledger checks.
+/// The top of the page: the payments, the state of the cluster, and the ledger checks.
 struct HealthPanel {
     let snapshot: ClusterSnapshot
     /// Accepted payments per second; `nil` = not known yet.
     let rate: Double?
+    let success: Gauge
 
-    var markup: Markup { "\([health, payments, ledgerChecks].map(\.markup))" }
+    var markup: Markup { "\([payments, success, health, ledgerChecks].map(\.markup))" }
 
     private var status: ClusterStatus { snapshot.status }
 
@@ -64,7 +65,7 @@ struct HealthPanel {
             return gauge(
                 name, "no mismatch", nil, [hint + "suanpan cluster logs \(stopped.target)", audit])
         }
-        let facts = "no credit stream has halted, and no running replica has a state mismatch"
+        let facts = "no halted credit stream, and no state mismatch"
         return gauge(name, "no mismatch", .good, [facts, audit])
     }
 
@@ -84,7 +85,7 @@ struct Gauge {
     var markup: Markup {
         let lines = facts.map { fact -> Markup in "<p>\(fact)</p>\n" }
         return """
-            <div class='gauge'>
+            <div class='gauge' data-key='\(name)'>
             <h2>\(name)</h2>
             <p class='value \(mark?.rawValue ?? "")'>\(value)</p>
             \(lines)</div>

@@ -37,7 +37,7 @@ struct ConsoleGate {
     private func checkCommand(_ head: HTTPRequestHead) throws(HTTPError) {
         guard !isReadOnly else {
             throw HTTPError(
-                .forbidden, "this console only shows the cluster: start it without --read-only to inject faults")
+                .forbidden, "this console only shows the cluster: start it without --read-only to give commands")
         }
         let type = head.headers["Content-Type"].first?.prefix { $0 != ";" }
         guard head.method == .DELETE || type == "application/json" else {

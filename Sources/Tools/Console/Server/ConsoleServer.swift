@@ -10,14 +10,15 @@ import Text
 package struct ConsoleLimits: Sendable {
     package var http = HTTPLimits()
     package var pollInterval = Duration.milliseconds(500)
+    /// Between the polls of windows and metrics, and between two samples of payments.
     package var clearingInterval = Duration.seconds(2)
-    /// After this time, all shards have elected new leaders that can.
-    package var elections = Duration.seconds(3)
+    /// After so many notifications in that interval, a sample ends.
+    package var sampledLines = 1_000
 
     package init() {}
 }
 
-/// The web page on which people watch a cluster and inject faults. docs/internals/decisions/0016-console.md lists the
+/// The web page on which people watch payments and inject faults. docs/internals/decisions/0016-console.md lists the
 /// requests.
 ///
 /// ```
@@ -84,6 +85,8 @@ package struct ConsoleServer: Sendable {
                 tasks.addTask { await service.respond(to: request, on: connection) }
             }
         }
+        // No request can start another load now.
+        await service.watch.stopLoad()
         try? await listener.close()
         try? await http.eventLoop.submit { http.value.close() }.get()
     }

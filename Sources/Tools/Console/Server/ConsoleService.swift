@@ -8,6 +8,7 @@ import NIOCore
 import NIOHTTP1
 import Reports
 import Text
+import Workload
 
 /// What a request wants. docs/internals/decisions/0016-console.md explains the list.
 enum ConsoleRoute: Sendable {
@@ -18,6 +19,9 @@ enum ConsoleRoute: Sendable {
     case preview
     case inject
     case heal
+    case pay
+    case startLoad
+    case stopLoad
 
     static let all = HTTPRoutes<ConsoleRoute>([
         "GET /": .file(.init(Embedded.text("console/console.html"), as: "text/html")),
@@ -26,6 +30,7 @@ enum ConsoleRoute: Sendable {
         "GET /console.css": .file(.init("\(Page.style.html)\n\(Embedded.text("console/console.css"))", as: "text/css")),
         "GET /events": .events, "GET /payment/*": .payment,
         "POST /faults/plan": .preview, "POST /faults": .inject, "DELETE /faults": .heal, "DELETE /faults/*": .heal,
+        "POST /payments": .pay, "POST /load": .startLoad, "DELETE /load": .stopLoad,
     ])
 }
 
@@ -66,17 +71,26 @@ struct ConsoleService: Sendable {
             connection.send(HTTPResponse(try await source.payment(id).html, as: "text/html"))
         case .preview: connection.send(.json(["effects": try await source.preview(fault(of: request))]))
         case .inject:
-            let before = await watch.status
             let injected = try await source.inject(fault(of: request))
-            await watch.injected(injected, before: before)
             connection.send(.json(Injected(number: injected.number, text: injected.text)))
         case .heal:
             let numbers = Int(parameter).map { [$0] } ?? []
             guard numbers.isEmpty == parameter.isEmpty else { throw HTTPError(.notFound, "no fault '\(parameter)'") }
             let ended = try await source.heal(numbers)
-            await watch.ended(ended)
             connection.send(.json(["ended": ended.map(\.text)]))
+        case .pay: connection.send(.json(["id": try await source.pay().description]))
+        case .startLoad:
+            let rate = (try? JSON.decode([String: Int].self, from: request.body.readableBytesView))?["rate"]
+            guard let plan = rate.flatMap(LoadButtons.plan) else {
+                throw HTTPError(.badRequest, "give one of the rates \(LoadButtons.rates), as in {\"rate\": 1000}")
+            }
+            try await watch.startLoad(plan)
+            connection.send(.json(["seconds": plan.totalSeconds]))
+        case .stopLoad:
+            await watch.stopLoad()
+            connection.send(.json([String: Int]()))
         }
+        if request.head.method != .GET { await watch.refresh() }
     }
 
     private func fault(of request: HTTPRequest) throws(HTTPError) -> Fault {

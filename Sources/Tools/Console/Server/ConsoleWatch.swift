@@ -1,26 +1,29 @@
 import HTTP
 import LocalCluster
 import Reports
+import SuanpanClient
 import Text
+import Wire
+import Workload
 
-/// Polls the cluster, and sends the readers of `/events` what has changed.
-///
-/// It polls even if nobody reads, so that charts have no gaps.
+/// Polls the cluster, and sends the readers of `/events` what has changed. Without a reader, it asks the cluster
+/// nothing.
 actor ConsoleWatch {
     private let source: any ConsoleSource
     private let isReadOnly: Bool
     private let limits: ConsoleLimits
     /// Each element asks for a poll. All that arrive during a poll lead to one more.
     private let polls = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    /// Each element says that a reader has come.
+    private let arrivals = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
     private var state = ConsoleState()
     private var readers: [HTTPConnection] = []
     /// The HTML of each section, as the readers have it.
     private var shown: [String: String] = [:]
-    /// From the last poll. `nil` = there was none yet.
-    private(set) var status: ClusterStatus?
-    /// The new faults, each with the last poll before it, and the time at which its effects are known.
-    private var injections: [(fault: ActiveFault, before: ClusterStatus, end: ContinuousClock.Instant)] = []
+    /// How many more notifications the present interval may have.
+    private var room = 0
+    private var load: Task<Void, Never>?
 
     init(_ source: any ConsoleSource, isReadOnly: Bool, limits: ConsoleLimits) {
         self.source = source
@@ -32,8 +35,20 @@ actor ConsoleWatch {
     func run() async {
         await withDiscardingTaskGroup { tasks in
             tasks.addTask { for await _ in self.polls.stream { await self.poll() } }
-            tasks.addTask { try? await self.pollClearing() }
-            repeat { polls.continuation.yield() } while (try? await Task.sleep(for: limits.pollInterval)) != nil
+            for await _ in arrivals.stream where !readers.isEmpty { await watch() }
+        }
+    }
+
+    /// Runs until the last reader has left.
+    private func watch() async {
+        await withDiscardingTaskGroup { tasks in
+            tasks.addTask { await self.regularly { await self.pollClearing() } }
+            tasks.addTask { await self.regularly { await self.pollTraffic() } }
+            tasks.addTask { await self.sample() }
+            repeat {
+                polls.continuation.yield()
+            } while (try? await Task.sleep(for: limits.pollInterval)) != nil && !readers.isEmpty
+            tasks.cancelAll()
         }
     }
 
@@ -41,6 +56,7 @@ actor ConsoleWatch {
 
     func add(_ reader: HTTPConnection) {
         publish()
+        if readers.isEmpty { arrivals.continuation.yield() }
         readers.append(reader)
         reader.beginEvents()
         reader.send(event: JSON.text(shown))
@@ -58,63 +74,81 @@ actor ConsoleWatch {
 
     // MARK: - Polling
 
+    private func regularly(_ poll: @Sendable () async -> Void) async {
+        repeat { await poll() } while (try? await Task.sleep(for: limits.clearingInterval)) != nil
+    }
+
     private func poll() async {
+        readers.removeAll { !$0.isOpen }
+        guard !readers.isEmpty else { return }
         do {
-            let now = ContinuousClock.now
             let snapshot = try await source.snapshot()
-            status = snapshot.status
             state.update(snapshot)
-            for (fault, before, end) in injections where end <= now {
-                state.note("\(fault.text): \(snapshot.status.changes(since: before))")
-            }
-            injections.removeAll { $0.end <= now }
         } catch {
             state.fail("\(error)")
         }
-        readers.removeAll { !$0.isOpen }
-        if !readers.isEmpty, !Task.isCancelled { publish() }
+        if !Task.isCancelled { publish() }
     }
 
-    /// Polls the settlement windows while somebody watches.
-    private func pollClearing() async throws {
-        while true {
-            while readers.isEmpty { try await Task.sleep(for: limits.pollInterval) }
-            do {
-                let clearing = try await source.clearing()
-                state.update(.success(clearing))
-            } catch {
-                state.update(.failure(error))
-            }
-            try await Task.sleep(for: limits.clearingInterval)
+    private func pollClearing() async {
+        do {
+            let clearing = try await source.clearing()
+            state.update(.success(clearing))
+        } catch {
+            if !Task.isCancelled { state.update(.failure(error)) }
         }
+    }
+
+    /// If something fails here, the other polls say why.
+    private func pollTraffic() async {
+        room = limits.sampledLines
+        let meters = try? await source.meters()
+        state.update(meters ?? [:], time: Clocks.monotonic().rawValue)
+        let requests = state.sample.takeRequests()
+        let decisions = try? await source.outcomes(of: requests.map(\.payment.id))
+        state.sample.resolve(requests, decisions ?? [], now: Clocks.wall())
+    }
+
+    /// Follows all payments while they are few. If they are many, it ends its subscription for the rest of each
+    /// interval, so the cost does not grow with the load.
+    private func sample() async {
+        var isFirst = true
+        repeat {
+            room = limits.sampledLines
+            try? await source.follow(withRecent: isFirst) { await self.receive($0) }
+            isFirst = false
+        } while (try? await Task.sleep(for: limits.clearingInterval)) != nil
+    }
+
+    private func receive(_ lines: [FeedLine]) -> Bool {
+        state.sample.add(lines)
+        room -= lines.count
+        return room > 0
     }
 
     // MARK: - Commands
 
-    /// Shows a new fault at once, and later its effects.
-    ///
-    /// - Parameter before: the last poll before the fault.
-    func injected(_ fault: ActiveFault, before: ClusterStatus?) {
-        if let before { injections.append((fault, before, .now + limits.elections)) }
-        polls.continuation.yield()
+    /// Shows the effect of a command at once.
+    func refresh() { polls.continuation.yield() }
+
+    func startLoad(_ plan: LoadPlan) throws(HTTPError) {
+        guard load == nil else { throw HTTPError(.conflict, "the console sends a load already: stop it first") }
+        state.load = plan.steps[0]
+        state.events.add(.soft, "load started: \(plan.steps[0].text)")
+        load = Task {
+            do {
+                let result = try await source.load(plan)
+                state.events.add(.soft, "load ended: \(result.accepted.counted("payment")) accepted")
+            } catch {
+                state.events.add(.bad, Task.isCancelled ? "load stopped" : "load failed: \(error)")
+            }
+            (load, state.load) = (nil, nil)
+        }
     }
 
-    func ended(_ faults: [ActiveFault]) {
-        for fault in faults { state.note("healed: \(fault.text)") }
-        // The nodes come back, and the shards may change their leaders once more.
-        injections.removeAll { injection in faults.contains { $0.number == injection.fault.number } }
-        polls.continuation.yield()
-    }
-}
-
-extension ClusterStatus {
-    /// For people: which shards have failed over, and which have lost their leader and have none.
-    fileprivate func changes(since before: ClusterStatus) -> String {
-        let affected = zip(before.groups, groups).filter { $0.leader != nil && $0.leader != $1.leader }.map(\.1)
-        let (moved, halted) = (affected.filter { $0.leader != nil }, affected.filter { $0.leader == nil })
-        let time = moved.compactMap(\.failoverMs).max().map { " within \(Readable.milliseconds($0))" }
-        var effects = moved.isEmpty ? [] : ["\(moved.named) failed over\(time ?? "")"]
-        if !halted.isEmpty { effects.append("\(halted.named) lost quorum") }
-        return effects.isEmpty ? "no shard lost its leader" : effects.joined(separator: ", ")
+    /// Returns when the load sends nothing any more.
+    func stopLoad() async {
+        load?.cancel()
+        await load?.value
     }
 }

@@ -17,10 +17,14 @@ package struct ClearingSnapshot: Sendable {
     package var nets: [NetPosition] = []
     /// Of the largest payers.
     package var positions: [PositionReply] = []
-    /// They come from outside. An empty name = the participant has none.
+    /// They come from outside.
     package var names: [ParticipantID: String] = [:]
     /// In each currency, the direct participants that have paid most in the last closed window.
-    private var payers: [ParticipantID]?
+    private var payers: [UInt16: [ParticipantID]] = [:]
+    /// In each currency, those with the highest net debit caps. They stand in while a currency has no payers.
+    private var largest: [UInt16: [ParticipantID]] = [:]
+    /// The version of the directory that `names` and `largest` come from.
+    private var version: DirectoryVersion?
     private var cluster: ClusterID?
 
     package init() {}
@@ -30,7 +34,8 @@ package struct ClearingSnapshot: Sendable {
         var next = cluster == client.topology.cluster ? self : ClearingSnapshot()
         next.cluster = client.topology.cluster
         try await next.pollWindows(client)
-        await next.pollParticipants(client)
+        try await next.pollDirectory(client)
+        await next.pollPositions(client)
         return next
     }
 
@@ -48,26 +53,26 @@ package struct ClearingSnapshot: Sendable {
         guard id == closed.first else { return }
         nets = settlement.positions.extremes(count: Self.shownParticipants)
         let direct = settlement.rows.filter { $0.participant.sponsor == nil && $0.debits > 0 }
-        payers = direct.byCurrency(\.currency).flatMap { rows in
+        payers = Dictionary(grouping: direct, by: \.currency).mapValues { rows in
             rows.sorted { $0.debits > $1.debits }.prefix(Self.shownParticipants).map(\.participant)
         }
-        // A name can change, so it lasts only for one window.
-        names = [:]
     }
 
-    private mutating func pollParticipants(_ client: SuanpanClient) async {
-        // Before the first window closes, the pinned participants are known to be large.
-        let pinned = client.topology.slots.pins.prefix(Self.shownParticipants).map(\.participant)
-        positions = []
-        for payer in payers ?? pinned {
-            // If one shard does not reply, the others may not either.
-            guard let reply = try? await client.position(of: payer) else { break }
-            if reply.status != nil { positions.append(reply) }
+    private mutating func pollDirectory(_ client: SuanpanClient) async throws {
+        let newest = try await client.cluster().groups.map(\.directoryVersion).max()
+        guard newest != version else { return }
+        names = Dictionary(try await client.profiles().map { ($0.participant, $0.name) }) { $1 }
+        let direct = try await client.allParticipants().filter { $0.id.sponsor == nil && $0.kind != .settlementAgent }
+        largest = Dictionary(grouping: direct, by: \.currency).mapValues { group in
+            group.sorted { $0.netDebitCap > $1.netDebitCap }.prefix(Self.shownParticipants).map(\.id)
         }
-        // Without a reply from the directory, the ids have to do.
-        for id in nets.map(\.participant) + positions.map(\.participant) where names[id] == nil {
-            do { names[id] = try await client.profile(of: id)?.name ?? "" } catch { break }
-        }
+        version = newest
+    }
+
+    private mutating func pollPositions(_ client: SuanpanClient) async {
+        let requests = largest.merging(payers) { $1 }.values.joined().map { PositionRequest(participant: $0) }
+        // A shard without a leader hides only its own participants.
+        positions = await client.send(all: requests, within: .seconds(1)).compactMap { try? $0.get() }
     }
 }
 

@@ -2,24 +2,32 @@ import ClearingModel
 import Faults
 import LocalCluster
 import SuanpanClient
+import Workload
 
 /// The cluster of a workspace, behind its console. A call that fails changes nothing for the next one.
 ///
 /// ```
-/// snapshot           admin ports of the nodes, and the supervisor's list of faults
-/// clearing, payment  a regulator's client, which stays connected
-/// inject, heal       the supervisor
+/// snapshot, meters             admin ports of the nodes, and the supervisor's list of faults
+/// clearing, payment, outcomes  a regulator's client, which stays connected
+/// follow                       a regulator's subscription
+/// pay, load                    the certificates of the simulated institutions
+/// inject, heal                 the supervisor
 /// ```
 package actor ClusterSource: ConsoleSource {
     let workspace: Workspace
+    let configureLoad: @Sendable (LoadPlan) async throws -> LoadConfiguration
     private let supervisor: SupervisorClient
     /// The last topology, and the text of its file.
     private var known: (text: String, topology: ClusterTopology)?
     private var client: SuanpanClient?
+    private var follower: SuanpanClient?
     private var windows = ClearingSnapshot()
 
-    package init(_ workspace: Workspace) {
+    package init(
+        _ workspace: Workspace, configureLoad: @escaping @Sendable (LoadPlan) async throws -> LoadConfiguration
+    ) {
         self.workspace = workspace
+        self.configureLoad = configureLoad
         supervisor = SupervisorClient(workspace)
     }
 
@@ -28,8 +36,18 @@ package actor ClusterSource: ConsoleSource {
         let text = FileStore.read(workspace.topologyFile) ?? ""
         if let known, known.text == text { return known.topology }
         let topology = try workspace.topology()
-        (known, client) = ((text, topology), nil)
+        // Its subscription would wait for the old nodes for ever.
+        follower?.close()
+        (known, client, follower) = ((text, topology), nil, nil)
         return topology
+    }
+
+    /// The client for subscriptions. It has no connections but theirs.
+    func subscriber() throws -> SuanpanClient {
+        _ = try topology()
+        let regulator = try follower ?? Access.asRegulator(workspace)
+        follower = regulator
+        return regulator
     }
 
     /// Runs a query as a regulator. After an error, the next query gets a new client: the certificates may be new.

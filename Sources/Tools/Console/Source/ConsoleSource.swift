@@ -2,15 +2,29 @@ import ClearingModel
 import Faults
 import LocalCluster
 import Reports
+import Wire
+import Workload
 
 /// The cluster behind a console: what the console shows, and what its buttons do. `ClusterSource` is the real one.
 ///
 /// An error's description is shown to the user: it says what is wrong and what to do.
 package protocol ConsoleSource: Sendable {
-    /// The status of the cluster. Called twice a second.
+    /// The status of the cluster.
     func snapshot() async throws -> ClusterSnapshot
-    /// The settlement windows. Called every two seconds while somebody watches.
+    /// The settlement windows, and the participants' liquidity and names.
     func clearing() async throws -> ClearingSnapshot
+    /// The metrics of the nodes that respond, by their ids.
+    func meters() async throws -> [UInt32: NodeMeters]
+    /// Passes on new authorisation requests and outcomes, until `receive` returns `false`.
+    ///
+    /// - Parameter withRecent: whether some earlier ones come too.
+    func follow(withRecent: Bool, _ receive: @Sendable ([FeedLine]) async -> Bool) async throws
+    /// The decisions about these ids, in the same order.
+    func outcomes(of ids: [TransactionID]) async throws -> [Decision]
+    /// Sends a payment that a simulated bank authorises, and waits a few seconds for its outcome.
+    func pay() async throws -> TransactionID
+    /// Sends the mix `clearing`, until the plan ends or the task is cancelled.
+    func load(_ plan: LoadPlan) async throws -> LoadResult
     /// What became of a payment. An id that does not exist has a trace too, and no error.
     func payment(_ id: TransactionID) async throws -> Markup
     /// The expected effects of a fault: `shards 3, 7 and 9 get another leader`. Injects nothing.

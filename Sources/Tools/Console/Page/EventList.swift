@@ -1,0 +1,57 @@
+import ClearingModel
+import LocalCluster
+import Reports
+import SuanpanClient
+import Text
+
+/// The latest events. The console finds most of them by comparing a poll with the one before it.
+struct EventList: Sendable {
+    private static let mostEvents = 8
+
+    /// The oldest first.
+    private var events: [(time: WallTime, mark: Mark, text: String)] = []
+    /// For each group, the last term in which it had a leader.
+    private var terms: [UInt16: UInt64] = [:]
+
+    mutating func add(_ mark: Mark, _ text: String) {
+        events = (events + [(Clocks.wall(), mark, text)]).suffix(Self.mostEvents)
+    }
+
+    mutating func compare(_ now: ClusterSnapshot, with before: ClusterSnapshot?) {
+        let led = now.status.groups.filter { $0.leader != nil }
+        defer { for group in led { terms[group.id] = group.term } }
+        guard let before else { return }
+        let (active, known) = (now.faults.map(\.number), before.faults.map(\.number))
+        for fault in now.faults where !known.contains(fault.number) { add(.bad, "injected: \(fault.text)") }
+        for fault in before.faults where !active.contains(fault.number) { add(.good, "healed: \(fault.text)") }
+        for (old, node) in zip(before.status.nodes, now.status.nodes) where old.state != node.state {
+            add(node.state == .running ? .good : .bad, "node \(node.id) is \(node.state.rawValue)")
+        }
+        let lost = zip(before.status.groups, now.status.groups).filter { $0.leader != nil && $1.leader == nil }
+        if !lost.isEmpty { add(.bad, "no leader in \(lost.map(\.1).named)") }
+        for node in now.status.nodes {
+            let won = led.filter { $0.leader == node.id && $0.term != terms[$0.id] }
+            let time = won.compactMap(\.failoverMs).max().map { ", after \(Readable.milliseconds($0))" }
+            if !won.isEmpty { add(.good, "node \(node.id) is elected to lead \(won.named)\(time ?? "")") }
+        }
+    }
+
+    mutating func compare(_ now: ClearingSnapshot, with before: ClearingSnapshot?) {
+        guard let newest = before?.windows.first?.id else { return }
+        for (id, state) in now.windows.reversed() {
+            let old = id > newest ? "open" : before?.windows.first { $0.id == id }?.state ?? state
+            if old == "open", state != old { add(.soft, "cut-off of window \(id)") }
+            guard state == "settled", old != state else { continue }
+            let count = now.totals[id].map { ": " + $0.map(\.debitCount).reduce(0, +).counted("payment") }
+            add(.good, "window \(id) is settled\(count ?? "")")
+        }
+    }
+
+    var markup: Markup {
+        guard !events.isEmpty else { return "<p class='soft'>Nothing has happened since the page was opened.</p>\n" }
+        let rows = events.reversed().map { time, mark, text -> Markup in
+            "<li class='\(mark.rawValue)'><time>\(String(time.timeOfDay.prefix(8)))</time> <p>\(text)</p></li>\n"
+        }
+        return "<ol>\n\(rows)</ol>\n"
+    }
+}

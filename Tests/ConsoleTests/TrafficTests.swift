@@ -1,0 +1,80 @@
+import ClearingModel
+import Console
+import Reports
+import TestKit
+import Testing
+import Wire
+
+/// What the page says about payments, banks and resources.
+struct TrafficTests {
+    private func meters(cpu: Double, _ decisions: [Outcome: Int]) -> NodeMeters {
+        let lines = decisions.map { "suanpan_decisions_total{outcome=\"\($0.key.name)\"} \($0.value)\n" }
+        return NodeMeters(
+            """
+            # HELP suanpan_cpu_seconds_total User and system CPU time of the process.
+            suanpan_cpu_seconds_total \(cpu)
+            suanpan_resident_bytes 250000000
+            suanpan_log_written_bytes_total \(Int(cpu * 1e7))
+            \(lines.joined())
+            """)
+    }
+
+    @Test func ratesCoverTheLastHalfMinute() throws {
+        var state = ConsoleState()
+        state.update(try ScriptedCluster().snapshot())
+        state.update(
+            [1: meters(cpu: 10, [.accepted: 5_000, .voided: 70]), 2: meters(cpu: 9, [.accepted: 900])], time: 0)
+        #expect(state["health"].contains("– 0 of 0 payments") && state["rejections"] == "No payment was rejected.")
+        let busy = meters(cpu: 11, [.accepted: 5_900, .voided: 70, .reserved: 999, .debtorOffline: 45, .amountZero: 5])
+        // Node 2 has started again.
+        state.update([1: busy, 2: meters(cpu: 0.1, [.accepted: 50])], time: 2_000_000_000)
+        #expect(state["health"].contains("95.0% 950 of 1,000 payments accepted"))
+        #expect(state["rejections"].hasSuffix("of all debtor offline AB07 45 4.5% amount zero AM01 5 0.5%"))
+        #expect(state["nodes"].contains("1 Beijing-A 50% 250 MB 5.0 MB/s 0.0 MB 2 Beijing-A 5% 250 MB"))
+        state.update([1: busy], time: 32_000_000_000)
+        #expect(state["rejections"] == "No payment was rejected.")
+    }
+
+    @Test func theLatestPaymentsAreFinalAndHaveNames() {
+        var sample = PaymentSample()
+        let lines: [FeedLine] = (1...30).map { .of(bank: 17, $0, .accepted, atMs: 1_000 * $0) }
+        sample.add([.of(bank: 18, 1, .accountBlocked, atMs: 31_000), .of(bank: 19, 1, .reserved, atMs: 32_000)])
+        // Another shard is behind, and a new subscription repeats its lines.
+        for _ in 0..<2 { sample.add(lines) }
+        let page = sample.payments([ParticipantID(18): "<b>杭州银行", ParticipantID(2): "Corner Pay"])
+        let first = "amount 00:00:31 &lt;b&gt;杭州银行 18 Corner Pay 2 ✕ account blocked CNY 52.00 00:00:30 17"
+        #expect(PageTags(page.html).problems == [] && page.words.contains(first))
+        #expect(page.words.hasSuffix("00:00:20 17 Corner Pay 2 ✓ accepted CNY 52.00"))
+    }
+
+    @Test func offlineAndSlowBanksComeFirst() {
+        var sample = PaymentSample()
+        func poll(atMs time: UInt64, _ responses: [(bank: UInt32, outcome: Outcome, ms: UInt64)]) -> String {
+            sample.add(responses.enumerated().map { .of(bank: $1.bank, UInt64($0), .reserved, atMs: time) })
+            let requests = sample.takeRequests()
+            let ends = requests.map { request in
+                let (bank, outcome, ms) = responses[Int(request.payment.id.sequence)]
+                return FeedLine.of(bank: bank, 0, outcome, atMs: time + ms).decision
+            }
+            sample.resolve(requests, ends, now: WallTime(1_000 * time))
+            return sample.banks([ParticipantID(19): "Corner Bank"], isReadOnly: true).words
+        }
+        let first = poll(
+            atMs: 0,
+            [
+                (17, .accepted, 40), (17, .accountBlocked, 60), (17, .accepted, 600), (18, .accepted, 700),
+                (19, .debtorTimeout, 1_000),
+            ])
+        let rows = "Corner Bank 19 ✕ offline – 18 ? slow 700 ms 17 ✓ online 60 ms"
+        #expect(first.hasSuffix("\(rows) 3 banks in the sample: 1 offline, 1 slow."))
+        let back = poll(atMs: 5_000, Array(repeating: (19, .accepted, 50), count: 4))
+        #expect(back.contains("Corner Bank 19 ✓ online 50 ms"))
+        #expect(poll(atMs: 40_000, []) == "No payment has needed authorisation.")
+    }
+
+    @Test func fewRequestsAreQueried() {
+        var sample = PaymentSample()
+        sample.add((0..<10_000).map { .of(bank: UInt32($0 % 1_000 + 17), $0, .reserved) })
+        #expect(sample.takeRequests().count == 200 && sample.takeRequests().isEmpty)
+    }
+}
