@@ -155,7 +155,7 @@ def test_payments(browser):
     outcome = text(browser, "#trace .lead").split()[1]
     assert outcome in suanpan("payment", payment), f"the page says that {payment} is {outcome}, but the cluster does not"
     click(browser, "#traced [type=reset]")
-    see(browser, f'#payments [data-key="{payment}"]', "Bank 17")
+    see(browser, f'#payments [data-key="{payment}"]', "Morewick Bank")
     enter(browser, f'[data-trace="{payment}"]')
     see(browser, "#trace", outcome)
     click(browser, "#traced [type=reset]")

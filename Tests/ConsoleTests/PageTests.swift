@@ -189,8 +189,9 @@ struct PageTests {
         now.status.nodes[1].state = .stopped
         now.status.shards[0].leader = nil
         state.update(now)
-        (now.status.shards[0].leader, now.status.shards[0].term, now.status.shards[0].failoverMs) = (3, 2, 41.8)
-        now.faults = []
+        (now.status.shards[0].leader, now.status.shards[0].term, now.faults) = (3, 2, [])
+        state.update(now)
+        now.status.shards[0].failoverMs = 41.8
         for _ in 0..<2 { state.update(now) }
         let events = [
             "node 3 is elected to lead shard 1, after 42 ms", "healed: kill of node 2", "no leader in shard 1",

@@ -10,7 +10,7 @@ struct EventList: Sendable {
 
     /// The oldest first.
     private var events: [(time: WallTime, mark: Mark, text: String)] = []
-    /// For each group, the last term in which it had a leader.
+    /// For each group, the last term whose leader is known.
     private var terms: [UInt16: UInt64] = [:]
 
     mutating func add(_ mark: Mark, _ text: String) {
@@ -18,7 +18,10 @@ struct EventList: Sendable {
     }
 
     mutating func compare(_ now: ClusterSnapshot, with before: ClusterSnapshot?) {
-        let led = now.status.groups.filter { $0.leader != nil }
+        // A new leader knows its failover time only when it is ready, so it gets one more poll.
+        let led = zip(now.status.groups, (before ?? now).status.groups).filter { group, old in
+            group.leader != nil && (group.failoverMs != nil || group.leader == old.leader)
+        }.map(\.0)
         defer { for group in led { terms[group.id] = group.term } }
         guard let before else { return }
         let (active, known) = (now.faults.map(\.number), before.faults.map(\.number))
@@ -27,7 +30,11 @@ struct EventList: Sendable {
         for (old, node) in zip(before.status.nodes, now.status.nodes) where old.state != node.state {
             add(node.state == .running ? .good : .bad, "node \(node.id) is \(node.state.rawValue)")
         }
-        let lost = zip(before.status.groups, now.status.groups).filter { $0.leader != nil && $1.leader == nil }
+        // A node that has missed a poll may still lead.
+        let silent = now.status.nodes.filter { $0.state == .unresponsive }.map(\.id)
+        let lost = zip(before.status.groups, now.status.groups).filter { old, group in
+            group.leader == nil && old.leader.map { !silent.contains($0) } ?? false
+        }
         if !lost.isEmpty { add(.bad, "no leader in \(lost.map(\.1).named)") }
         for node in now.status.nodes {
             let won = led.filter { $0.leader == node.id && $0.term != terms[$0.id] }

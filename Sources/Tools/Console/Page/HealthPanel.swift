@@ -65,7 +65,7 @@ struct HealthPanel {
             return gauge(
                 name, "no mismatch", nil, [hint + "suanpan cluster logs \(stopped.target)", audit])
         }
-        let facts = "no halted credit stream, and no state mismatch"
+        let facts = "replicas agree, and credits flow"
         return gauge(name, "no mismatch", .good, [facts, audit])
     }
 

@@ -17,7 +17,7 @@ struct LoadButtons {
         let pay: Markup = "<button data-key='pay' data-pay class='main'>Send one payment</button>\n"
         if let running {
             return
-                "\(pay)<span class='label'>Load of \(running.text)</span> <button data-key='stop' data-load='stop'>Stop</button>\n"
+                "\(pay)<span>Load of \(running.text)</span> <button data-key='stop' data-load='stop'>Stop</button>\n"
         }
         let buttons = Self.rates.map { rate -> Markup in
             let title = Self.plan(rate: rate)?.steps[0].text ?? ""
