@@ -239,7 +239,7 @@ def take_picture(browser, address, width, file):
     browser.execute_script("document.body.style.fontFamily = 'Inter'")
     wait_until(25)
     settle(browser)
-    stop_bank(browser, 20)
+    stop_bank(browser, browser.execute_script("return document.querySelectorAll('[data-bank]')[3].dataset.bank"))
     wait_until(40)
     kill_leader(browser)
     see(browser, "#events", "is elected to lead")

@@ -184,6 +184,9 @@ struct PageTests {
     @Test func eventsComeFromComparingPolls() throws {
         var (state, now) = (ConsoleState(), try snapshot())
         state.update(now)
+        var missed = now
+        (missed.status.nodes[1].state, missed.status.shards[0].leader) = (.unresponsive, nil)
+        for poll in [missed, now] { state.update(poll) }
         #expect(state["events"].hasPrefix("Nothing has happened"))
         now.faults = [try active(.kill(.node(NodeID(2))))]
         now.status.nodes[1].state = .stopped

@@ -13,6 +13,8 @@ struct EventList: Sendable {
     /// For each group, the last term whose leader is known.
     private var terms: [UInt16: UInt64] = [:]
 
+    private var states: [UInt32: ClusterStatus.NodeState] = [:]
+
     mutating func add(_ mark: Mark, _ text: String) {
         events = (events + [(Clocks.wall(), mark, text)]).suffix(Self.mostEvents)
     }
@@ -23,11 +25,14 @@ struct EventList: Sendable {
             group.leader != nil && (group.failoverMs != nil || group.leader == old.leader)
         }.map(\.0)
         defer { for group in led { terms[group.id] = group.term } }
-        guard let before else { return }
+        guard let before else { return states = Dictionary(now.status.nodes.map { ($0.id, $0.state) }) { $1 } }
         let (active, known) = (now.faults.map(\.number), before.faults.map(\.number))
         for fault in now.faults where !known.contains(fault.number) { add(.bad, "injected: \(fault.text)") }
         for fault in before.faults where !active.contains(fault.number) { add(.good, "healed: \(fault.text)") }
-        for (old, node) in zip(before.status.nodes, now.status.nodes) where old.state != node.state {
+        for (old, node) in zip(before.status.nodes, now.status.nodes) where node.state != states[node.id] {
+            // On a busy machine, a node may miss a single poll.
+            guard node.state != .unresponsive || old.state == .unresponsive else { continue }
+            states[node.id] = node.state
             add(node.state == .running ? .good : .bad, "node \(node.id) is \(node.state.rawValue)")
         }
         // A node that has missed a poll may still lead.

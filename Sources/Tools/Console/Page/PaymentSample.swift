@@ -16,7 +16,7 @@ package struct PaymentSample: Sendable {
         let id: ParticipantID
         let isOffline: Bool
         let isSlow: Bool
-        let responses: Int
+        let requests: Int
         let medianMs: Double?
 
         var rank: Int { isOffline ? 0 : isSlow ? 1 : 2 }
@@ -33,6 +33,8 @@ package struct PaymentSample: Sendable {
     private var latest: [FeedLine] = []
     private var requests: [ParticipantID: [FeedLine]] = [:]
     private var responses: [ParticipantID: [Response]] = [:]
+    /// How many authorisation requests to each bank all samples have had.
+    private var seen: [ParticipantID: Int] = [:]
 
     package init() {}
 
@@ -44,8 +46,9 @@ package struct PaymentSample: Sendable {
                 if line.decision.outcome?.isSilence == true { note(line, nil) }
                 continue
             }
-            guard let bank = line.payment.authoriser, requests[bank] != nil || requests.count < Self.keptBanks
-            else { continue }
+            guard let bank = line.payment.authoriser else { continue }
+            seen[bank, default: 0] += 1
+            guard requests[bank] != nil || requests.count < Self.keptBanks else { continue }
             if requests[bank, default: []].count < Self.keptRequests { requests[bank, default: []].append(line) }
         }
         let new = ended.suffix(Self.mostPayments).filter { line in !latest.contains { $0.payment.id == line.payment.id }
@@ -88,8 +91,8 @@ package struct PaymentSample: Sendable {
             return Bank(
                 id: id, isOffline: recent.suffix(2).allSatisfy { $0.milliseconds == nil },
                 isSlow: 2 * recent.count { $0.milliseconds ?? .infinity >= Self.slowMs } >= recent.count,
-                responses: all.count, medianMs: times.median)
-        }.sorted { ($0.rank, $1.responses, $0.id) < ($1.rank, $0.responses, $1.id) }
+                requests: seen[id] ?? 0, medianMs: times.median)
+        }.sorted { ($0.rank, $1.requests, $0.id) < ($1.rank, $0.requests, $1.id) }
     }
 
     package func banks(_ names: [ParticipantID: String], isReadOnly: Bool) -> Markup {
