@@ -259,7 +259,7 @@ def main():
     parser = argparse.ArgumentParser(description="Tests the console. scripts/with-console.sh has to run this program.")
     parser.add_argument("--picture", metavar="FILE", help="take a picture of the console instead")
     parser.add_argument("--width", type=int, default=1400)
-    parser.add_argument("--rate", default="20000", help="the load in the picture, in TPS")
+    parser.add_argument("--rate", default="10000", help="the load in the picture, in TPS")
     parser.add_argument("--dark", action="store_true")
     options = parser.parse_args()
     address = os.environ["CONSOLE_ADDRESS"]
