@@ -6,20 +6,22 @@ import Faults
 import LocalCluster
 import SuanpanClient
 import Text
+import Workload
 
 struct PlanCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "plan", abstract: "Measure a cluster's capacity, and forecast how many machines you need.",
+        commandName: "plan", abstract: "Measure a cluster's capacity, and say which machines to buy.",
         discussion: """
             This makes clusters of its own, searches for the highest throughput within the service level objective \
-            (SLO), powers off a node and a city, and removes everything again. By default it takes half an hour, and \
-            the machine should do nothing else. Ctrl-C prints what is known so far.
+            (SLO) while banks authorise, powers off a node and a city, and removes everything again. By default it \
+            takes half an hour, and the machine should do nothing else. Ctrl-C forecasts from what is known so far.
 
             The result stays in a file. --from evaluates it for other requirements, without a new measurement, \
             and 'suanpan chaos report' compares two. docs/operating/capacity-planning.md explains the forecast.
 
-            Exit codes: 0 enough for --peak, 1 not enough, 2 the results are too noisy or the run ended early, \
-            3 inconclusive (the capacity is a lower bound), 130 interrupted.
+            There is a forecast with each of these exit codes: 0 it rests on an exact rate, 1 no size of --machine \
+            fits or the cluster misses the SLO, 2 it rests on a range or an assumption, 3 on a lower bound, \
+            130 interrupted.
 
             Example:
               suanpan plan --budget 20s --slo p99=200ms --peak 5000 --growth 40%
@@ -29,9 +31,13 @@ struct PlanCommand: AsyncParsableCommand {
         in: DurationOption(seconds: 10)...DurationOption(argument: "24h")!,
         help: "How long to measure. Under 10m, only the whole cluster is measured. Default: 30m.")
     var budget: DurationOption?
+    @Option(help: "The payments: clearing (most need authorisation) or transfers (none does). Default: clearing.")
+    var mix: LoadMix?
     @Option(
-        help: "Measure the cluster in this workspace, and leave it running. Default: new clusters of six nodes.",
-        completion: .directory)
+        help: """
+            Measure the cluster in this workspace, and leave it running. Meanwhile, its simulated banks respond at \
+            once. Default: new clusters of six nodes.
+            """, completion: .directory)
     var dir: String?
     @Option(
         help: "The file for the result; new clusters are made next to it. Default: plan-DATE-TIME.json",
@@ -45,8 +51,8 @@ struct PlanCommand: AsyncParsableCommand {
 
     func run() async throws {
         try OutputFile.requireWritable(report, flag: "report")
-        guard from == nil || budget == nil && dir == nil && out == nil else {
-            throw FlagError("--from measures nothing: leave out --budget, --dir and --out")
+        guard from == nil || budget == nil && dir == nil && out == nil && mix == nil else {
+            throw FlagError("--from measures nothing: leave out --budget, --mix, --dir and --out")
         }
         let earlier = try from.map { try Self.plan(at: $0) }
         let requirements = try requirements.read(earlier?.requirements, date: Clocks.wall().milliseconds)
@@ -61,17 +67,16 @@ struct PlanCommand: AsyncParsableCommand {
 
     private func forecast(_ plan: PlanRecord, _ requirements: PlanRequirements) throws -> Verdict {
         let forecast = Forecast(plan, requirements)
+        var result = RunFile(plan: plan)
+        result.forecast = forecast.summary
         if let report { try OutputFile.write(PlanPage.html(plan, requirements), to: report) }
-        output.render(RunFile(plan: plan), text: forecast.text)
+        output.render(result, text: forecast.text)
         return forecast.verdict
     }
 
     private func measure(_ requirements: PlanRequirements) async throws -> Verdict {
         let existing = dir.map { Workspace(path: $0) }
         let empty = try await record(requirements, existing)
-        // Before the first trial, only one thing can be certain: no such cluster survives what it should.
-        if Forecast(empty, requirements).verdict == .failed { return try forecast(empty, requirements) }
-
         let file = out ?? "plan-\(Clocks.wall().stamp).json"
         try OutputFile.requireWritable(file, flag: "out")
         let disk = existing?.root ?? file.lastIndex(of: "/").map { String(file[...$0]) } ?? "."
@@ -81,7 +86,7 @@ struct PlanCommand: AsyncParsableCommand {
                 empty, in: existing ?? Workspace(path: "\(file).cluster"), isOwn: existing == nil,
                 seconds: budget?.seconds ?? 1_800, log: Terminal.note)
         }
-        if let failure, plan.trials.isEmpty { throw failure }
+        if let failure, plan.references.isEmpty { throw failure }
         try OutputFile.write(JSON.text(RunFile(plan: plan)), to: file)
         let verdict = try forecast(plan, requirements)
         Terminal.note("to change the requirements without measuring: suanpan plan --from \(file.shellWord)")
@@ -94,6 +99,7 @@ struct PlanCommand: AsyncParsableCommand {
         let cluster = try existing.map { PlanRecord.Cluster(try $0.topology()) } ?? PlanRecord.Cluster(PlanRun.shape)
         let command = (["suanpan"] + CommandLine.arguments.dropFirst()).map(\.shellWord).joined(separator: " ")
         var record = PlanRecord(command: command, cluster: cluster, requirements: requirements)
+        record.mix = mix ?? record.mix
         record.conditions["commit"] = await BenchCommand.commit()
         return record
     }

@@ -12,7 +12,7 @@ package struct PlanFlags: ParsableArguments {
         help: "The error budget: the share of payments that are refused or time out. Default: 0.01%",
         transform: { try share($0[...], upTo: 10) })
     var errors: Double?
-    @Option(in: 1...10_000_000, help: "The TPS in the busiest hour of a usual day. Without it, there is no forecast.")
+    @Option(in: 1...10_000_000, help: "The TPS in the busiest hour of a usual day. Default: 80000")
     var peak: Int?
     @Option(in: 1...10_000_000, help: "The mean TPS of a day. Default: a quarter of --peak.") var average: Int?
     @Option(in: 1.0...10, help: "The peak of the busiest day of the year, as a multiple of --peak. Default: 1.6")
@@ -23,9 +23,11 @@ package struct PlanFlags: ParsableArguments {
     @Option(help: "What the cluster must survive. Default: a city, if the replicas allow it.")
     var survive: PlanRequirements.Survival?
     @Option(
-        help: "A machine that you can buy, and its price an hour: cores=8,memory=64G,disk=16T,price=0.40",
-        transform: { try pairs($0, ["cores": 0.1...1_024, "memory": sizes, "disk": sizes, "price": 0...10_000]) })
-    var machine: [String: Double]?
+        help: """
+            A machine that you can buy, and its price an hour: cores=8,memory=64G,disk=2T,price=0.50. speed=1.5 means \
+            faster cores than the measured ones. Repeat the option to compare sizes. Default: five sizes, 32G to 512G.
+            """, transform: size)
+    var machine: [PlanRequirements.Machine] = []
     @Option(help: "The retention of payments after their business day. Default: 2d", transform: days)
     var retain: Int?
     @Option(
@@ -49,15 +51,12 @@ package struct PlanFlags: ParsableArguments {
         new.growth = growth ?? new.growth
         new.years = years ?? new.years
         new.survive = survive ?? new.survive
-        new.machine.cores = machine?["cores"] ?? new.machine.cores
-        new.machine.memoryBytes = machine?["memory"] ?? new.machine.memoryBytes
-        new.machine.diskBytes = machine?["disk"] ?? new.machine.diskBytes
-        new.machine.price = machine?["price"] ?? new.machine.price
+        if !machine.isEmpty { new.machines = machine }
         new.retainedDays = retain ?? new.retainedDays
         new.faults.node = faults?["node"] ?? new.faults.node
         new.faults.city = faults?["city"] ?? new.faults.city
-        if let average = new.average, let peak = new.peak, average > peak {
-            throw FlagError("--average \(Int(average)) is above --peak \(Int(peak)): give the average of a whole day")
+        if let average = new.average, average > new.peak {
+            throw FlagError("--average \(Int(average)) is above --peak \(Int(new.peak)): give the mean of a whole day")
         }
         return new
     }
@@ -67,6 +66,18 @@ extension PlanRequirements.Survival: ExpressibleByArgument {}
 
 /// Of memory and disk, in bytes.
 private let sizes = 1e9...1e17
+
+private func size(_ text: String) throws -> PlanRequirements.Machine {
+    let ranges = ["cores": 0.1...1_024, "speed": 0.1...100, "memory": sizes, "disk": sizes, "price": 0...10_000]
+    let values = try pairs(text, ranges)
+    var machine = PlanRequirements.Machine()
+    machine.cores = values["cores"] ?? machine.cores
+    machine.speed = values["speed"] ?? machine.speed
+    machine.memoryBytes = values["memory"] ?? machine.memoryBytes
+    machine.diskBytes = values["disk"] ?? machine.diskBytes
+    machine.price = values["price"]
+    return machine
+}
 
 private func objective(_ text: String) throws -> (quantile: Double, milliseconds: Double) {
     // A load measures only these.

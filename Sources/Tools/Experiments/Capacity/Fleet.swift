@@ -3,112 +3,85 @@ import Glibc
 
 /// What runs out first when payments grow.
 enum Resource: CaseIterable, Sendable {
-    case throughput
+    case cpu
+    /// The CPU of the machine that leads the largest shard.
+    case leader
     case memory
     case disk
-    /// The shard of the largest debtor. More machines do not make it faster.
-    case debtor
 
     var name: String {
         switch self {
-        case .throughput: "throughput"
+        case .cpu: "CPU"
+        case .leader: "the leader's CPU"
         case .memory: "memory"
         case .disk: "disk"
-        case .debtor: "the largest debtor's shard"
         }
     }
 }
 
-/// How much growth so many machines take, and how many machines some growth needs.
+/// What machines need for their shards, and how much growth they take.
 ///
-/// Growth is a multiple of the payments at the date of the requirements: 1.4 = 40% more.
+/// Growth is a multiple of the payments at the date of the requirements: 1.4 = 40% more. A share is a part of all
+/// payments. A shard cannot be split, so each of its replicas must fit one machine.
 struct Fleet: Sendable {
+    typealias Machine = PlanRequirements.Machine
+
     /// Machines are planned to do only this part of what was measured, and to fill this part of their memory and disk.
     static let usableSpeed = 0.7
     static let usableSpace = 0.8
-    /// Nobody knows what a machine with many more cores than a measured node does. So at most this many times as many
-    /// count.
-    private static let mostCores = 2.0
     /// Around midnight, this many business days are open.
     static let openDays = 2
 
     let record: PlanRecord
     let requirements: PlanRequirements
-    let survival: PlanRequirements.Survival
-    /// Payments per second in the busiest hour of the busiest day.
-    let peak: Double
-    /// Payments per second over a whole day.
-    let average: Double
-    /// The cores of a machine that count.
-    let cores: Double
-    /// How many times as fast as a measured node such a machine is.
-    let speed: Double
-    /// Payments per second that one machine may get.
-    private let ratePerMachine: Double
+    let basis: Basis
 
-    /// `nil` if no forecast is wanted, or the run has found no rate.
-    init?(_ record: PlanRecord, _ requirements: PlanRequirements, _ survival: PlanRequirements.Survival) {
-        guard let peak = requirements.peak, let rate = record.ratePerNode(after: survival.measured) else { return nil }
-        self.record = record
-        self.requirements = requirements
-        self.survival = survival
-        self.peak = peak * requirements.events
-        average = requirements.average ?? peak / 4
-        let measured = record.coresPerNode
-        // One thread does most of the work of a node. So more than one core counts only if it was measured.
-        cores = min(requirements.machine.cores ?? measured, max(measured, 1), measured * Self.mostCores)
-        speed = cores / measured
-        ratePerMachine = rate * speed * Self.usableSpeed / record.imbalance
-    }
+    /// Payments per second in the busiest hour of the busiest day, and over a whole day.
+    var peak: Double { requirements.peak * requirements.events }
+    var average: Double { requirements.average ?? requirements.peak / 4 }
+    /// One thread does most of the work of a node. So more than one core counts only if it was measured.
+    var usableCores: Double { max(record.coresPerNode, 1) }
 
-    /// The growth at which a resource ends. `nil` = nobody knows it.
-    func growth(_ resource: Resource, machines: Int) -> Double? {
+    /// What a machine needs for a share of the payments, with headroom: in measured cores, or in bytes.
+    func need(_ resource: Resource, share: Double, growth: Double) -> Double {
         switch resource {
-        case .throughput:
-            let left = survival.machinesLeft(of: machines, cities: record.cluster.cities)
-            return Double(left) * ratePerMachine / peak
-        case .memory: return space(requirements.machine.memoryBytes, record.memoryBytesPerPayment, machines)
-        case .disk: return space(requirements.machine.diskBytes, record.diskBytesPerPayment, machines)
-        case .debtor: return record.debtor.map { $0.shardRate * speed / $0.share / peak }
+        case .cpu, .leader:
+            let rate = resource == .cpu ? basis.nodeRate : basis.leaderRate
+            return share * growth * peak / rate * record.coresPerNode / Self.usableSpeed
+        case .memory, .disk:
+            let bytes: KeyPath<Space, Double> = resource == .memory ? \.memoryBytes : \.diskBytes
+            let stored = paymentsKept(share: share, growth: growth) * record.storedPayment[keyPath: bytes]
+            return (Space.emptyNode[keyPath: bytes] + stored) / Self.usableSpace
         }
     }
 
-    private func space(_ size: Double?, _ bytesPerPayment: Double?, _ machines: Int) -> Double? {
-        guard let size, let bytesPerPayment else { return nil }
-        return size * Self.usableSpace / (bytesPerPayment * paymentsKept(machines: machines, growth: 1))
+    /// What a machine has, in the units of `need`.
+    func size(_ resource: Resource, of machine: Machine) -> Double {
+        switch resource {
+        case .cpu, .leader: min(machine.cores, usableCores) * machine.speed
+        case .memory: machine.memoryBytes
+        case .disk: machine.diskBytes
+        }
     }
 
-    /// Payments that the fullest machine keeps.
-    func paymentsKept(machines: Int, growth: Double) -> Double {
-        let days = Double(requirements.retainedDays + Self.openDays)
-        let copies = average * growth * 86_400 * days * Double(record.cluster.replicas)
-        return copies * record.imbalance / Double(machines)
+    func paymentsKept(share: Double, growth: Double) -> Double {
+        share * growth * average * 86_400 * Double(requirements.retainedDays + Self.openDays)
     }
 
-    /// When each known resource ends, the first one first.
-    func ends(machines: Int) -> [(resource: Resource, growth: Double)] {
-        Resource.allCases.compactMap { resource in
-            growth(resource, machines: machines).map { (resource: resource, growth: $0) }
+    /// The share for which the fullest of so many machines needs a resource.
+    func share(_ resource: Resource, _ layout: Layout, machines: Int) -> Double {
+        if resource == .leader { return layout.largest }
+        return layout.fullest(of: machines, replicas: basis.replicas, cities: basis.cities)
+    }
+
+    /// The growth at which each resource ends, the first one first.
+    func ends(_ machine: Machine, _ layout: Layout, machines: Int) -> [(resource: Resource, growth: Double)] {
+        Resource.allCases.map { resource in
+            let fixed = need(resource, share: 0, growth: 0)
+            let today = need(resource, share: share(resource, layout, machines: machines), growth: 1)
+            return (resource: resource, growth: (size(resource, of: machine) - fixed) / (today - fixed))
         }.sorted { $0.growth < $1.growth }
     }
-
-    /// The sizes that a cluster can have: as many machines in each city, and one for each replica.
-    private var sizes: [Int] {
-        stride(from: record.cluster.cities, through: Limits.maximumNodes, by: max(record.cluster.cities, 1))
-            .filter { $0 >= record.cluster.replicas }
-    }
-
-    /// The fewest machines that take some growth. `nil` = no cluster is so large.
-    ///
-    /// - Parameter resources: only these count.
-    func machines(for growth: Double, _ resources: [Resource] = [.throughput, .memory, .disk]) -> Int? {
-        sizes.first { size in
-            resources.allSatisfy { (self.growth($0, machines: size) ?? .infinity) >= growth }
-        }
-    }
-
-    /// The machines to buy: enough until the end of the planned years, or as many as a cluster can have.
-    var planned: Int { machines(for: growth(after: requirements.years)) ?? sizes.last ?? record.cluster.nodes }
 
     /// The middle growth after so many years.
     func growth(after years: Int) -> Double { pow(1 + requirements.growth.middle, Double(years)) }
@@ -120,10 +93,5 @@ struct Fleet: Sendable {
     static func years(until growth: Double, rate: Double) -> Double {
         if growth <= 1 { return 0 }
         return rate > 0 ? log(growth) / log(1 + rate) : .infinity
-    }
-
-    /// The price of a million payments.
-    func price(ofMillion machines: Int, growth: Double) -> Double? {
-        requirements.machine.price.map { Double(machines) * $0 / (3_600 * average * growth) * 1e6 }
     }
 }

@@ -2,6 +2,16 @@ import ClearingModel
 import Glibc
 import LocalCluster
 
+/// Bytes on one node.
+struct Space {
+    var memoryBytes: Double
+    var diskBytes: Double
+
+    /// What a stored payment of the mix `clearing` takes. It counts where a run has stored too few to measure it.
+    static let payment = Space(memoryBytes: 28, diskBytes: 300)
+    static let emptyNode = Space(memoryBytes: 5e8, diskBytes: Double(Limits.diskReserveBytes + Limits.segmentBytes))
+}
+
 /// What payments take in the memory and on the disks of the nodes.
 struct Footprint {
     /// All nodes together.
@@ -31,8 +41,9 @@ struct Footprint {
     mutating func add(_ run: RunRecord, on testbed: Testbed) {
         let isFirst = recent.isEmpty
         let counts = run.series.map { $0.counts.reduce(0.0) { $0 + Double($1) } }
-        // The shards had the same parts of the warm-up.
-        let scale = 1 + Double(run.warmUpAccepted) / max(counts.reduce(0, +), 1)
+        // The shards had the same parts of the warm-up, and of the rejected payments, which are stored too.
+        let rejected = Double(run.rejected) / Double(max(run.accepted, 1))
+        let scale = (1 + Double(run.warmUpAccepted) / max(counts.reduce(0, +), 1)) * (1 + rejected)
         for (series, count) in zip(run.series, counts) {
             for node in testbed.topology.placements[Int(series.shard)].nodes {
                 recent[node, default: 0] += count * scale

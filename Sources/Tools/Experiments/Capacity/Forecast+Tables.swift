@@ -1,4 +1,3 @@
-import ClearingModel
 import Reports
 import Text
 
@@ -10,7 +9,7 @@ extension Forecast {
         var rows: [[String]]
     }
 
-    /// For people, the verdict first. A line has fewer than 80 columns.
+    /// For people, the advice first. A line has fewer than 80 columns.
     package var text: String {
         let tables = sections.map { "\($0.title)\n" + Table($0.header, rows: $0.rows).text }
         let parts = [conclusion, warnings.map { "warning: \($0)" }].map { $0.map { "\($0)\n" }.joined() }
@@ -18,8 +17,9 @@ extension Forecast {
     }
 
     var sections: [Section] {
-        let forecast = fleet.map { [years($0), ends($0), load($0), assumptions($0)] } ?? []
-        return ([measured, costs] + forecast).filter { !$0.rows.isEmpty }
+        let forecast = purchase.map { [sizes($0), needs($0), years($0), ends($0)] } ?? []
+        let assumed = purchase.map { [assumptions($0.fleet)] } ?? []
+        return (forecast + [measured, costs] + assumed).filter { !$0.rows.isEmpty }
     }
 
     // MARK: - Measurements
@@ -65,79 +65,101 @@ extension Forecast {
         if let cost = record.cost {
             rows.append(["CPU", "\(Fixed(cost.intercept, 2)) cores, and \(Fixed(cost.slope * 1e6, 2)) µs a payment"])
         }
-        return Section(title: "Derived", rows: rows)
+        return Section(title: "Derived: what failures and payments cost", rows: rows)
     }
 
     // MARK: - Forecast
 
-    private func years(_ fleet: Fleet) -> Section {
+    private func sizes(_ purchase: Purchase) -> Section {
+        let rows = purchase.offers.map { offer -> [String] in
+            let (machine, limit) = (offer.machine, purchase.fleet.limits(offer)[0])
+            let cores = machine.cores.plain + (machine.speed == 1 ? "" : " × \(machine.speed.plain)")
+            let price = offer.machines.first.flatMap { count in machine.price.map { Fixed($0 * Double(count), 2) } }
+            let end = limit.growth < 1 ? "now" : month(of: limit.growth)
+            return [
+                cores, machine.memoryBytes.bytes, machine.diskBytes.bytes, "\(offer.shards)", offer.count(after: 0),
+                price.map { "\($0)" } ?? "-", offer.count(after: requirements.years),
+                end.map { "\($0): \(limit.resource == .leader ? "CPU" : limit.resource.name)" } ?? "-",
+            ]
+        }
+        let header = ["cores", "memory", "disk", "shards", "today", "$/hour", "\(year(requirements.years))", "limit"]
+        return Section(
+            title: "Derived: the machines of each size, and when more do not help", header: header, rows: rows)
+    }
+
+    private func needs(_ purchase: Purchase) -> Section {
+        let (fleet, layout) = (purchase.fleet, purchase.fleet.layout(purchase.best))
+        let fullest = fleet.share(.cpu, layout, machines: purchase.today)
+        func row(_ name: String, _ size: (Resource) -> Double) -> [String] {
+            [name, "\(Fixed(max(size(.cpu), size(.leader)), 2))", size(.memory).bytes, size(.disk).bytes]
+        }
+        func row(_ name: String, share: Double, years: Int) -> [String] {
+            let growth = fleet.growth(after: years)
+            let payments = fleet.paymentsKept(share: share, growth: growth)
+            let restart = record.restartMicrosPerPayment.map { "\(Fixed($0 * payments / 6e7, 1)) min" }
+            return row(name) { fleet.need($0, share: $0 == .leader ? layout.largest : share, growth: growth) }
+                + [restart ?? "-"]
+        }
+        let rows = [
+            row("a machine has") { fleet.size($0, of: purchase.best.machine) } + ["-"],
+            row("the fullest one needs today", share: fullest, years: 0),
+            row("the largest shard needs today", share: layout.largest, years: 0),
+            row("and in \(year(requirements.years))", share: layout.largest, years: requirements.years),
+        ]
+        return Section(
+            title: "Derived: what must fit one machine, with headroom",
+            header: ["", "usable cores", "memory", "disk", "restart"], rows: rows)
+    }
+
+    private func years(_ purchase: Purchase) -> Section {
+        let (fleet, best) = (purchase.fleet, purchase.best)
         let rows = (0...requirements.years).map { count -> [String] in
-            let growth = fleet.growth(after: count)
+            let average = fleet.average * fleet.growth(after: count)
             let peaks = requirements.growth.all.map { fleet.peak(after: Double(count), rate: $0).rate }
-            let needs = [Resource.throughput, .memory, .disk].map { resource -> String in
-                guard fleet.growth(resource, machines: 1) != nil else { return "-" }
-                return fleet.machines(for: growth, [resource]).map { "\($0)" } ?? ">\(Limits.maximumNodes)"
-            }
-            let price = fleet.price(ofMillion: fleet.machines(for: growth) ?? fleet.planned, growth: growth)
-            return ["\(time(after: 0).year + count)"] + peaks + needs
-                + [(fleet.average * growth).rate, price.map { "\(Fixed($0, 3))" } ?? "-"]
+            let hour = best.machines.dropFirst(count).first.flatMap { n in best.machine.price.map { $0 * Double(n) } }
+            let million = hour.map { "\(Fixed($0 / (3_600 * average) * 1e6, 3))" } ?? "-"
+            return ["\(year(count))"] + peaks + [best.count(after: count), average.rate, million]
         }
         return Section(
             title: "Derived: the peak for low, middle and high growth; machines for the middle one",
-            header: ["year", "low", "middle", "high", "TPS", "memory", "disk", "average", "$/million"], rows: rows)
+            header: ["year", "low", "middle", "high", "machines", "average", "$/million"], rows: rows)
     }
 
-    private func ends(_ fleet: Fleet) -> Section {
-        let rows = fleet.ends(machines: fleet.planned).map { end -> [String] in
-            let months = requirements.growth.all.map { end.growth < 1 ? "now" : month(of: end.growth, rate: $0) ?? "-" }
-            return [end.resource.name] + months + [end.resource == .debtor ? "faster CPUs" : "more machines"]
+    private func ends(_ purchase: Purchase) -> Section {
+        let limits = purchase.fleet.limits(purchase.best)
+        let rows = purchase.ends.map { end -> [String] in
+            let months = requirements.growth.all.map { month(of: end.growth, rate: $0) ?? "-" }
+            let scales = limits.contains { $0.resource == end.resource && $0.growth > 1.05 * end.growth }
+            let larger = [.cpu, .leader].contains(end.resource) ? "faster cores" : "larger machines"
+            return [end.resource.name] + months + [scales ? "more machines" : larger]
         }
         return Section(
-            title: "Derived: what runs out first with \(fleet.planned.counted("machine"))",
+            title: "Derived: what runs out first with \(purchase.today.counted("machine"))",
             header: ["", "low", "middle", "high", "what helps"], rows: rows)
     }
 
-    private func load(_ fleet: Fleet) -> Section {
-        let growth = fleet.growth(after: requirements.years)
-        let payments = fleet.paymentsKept(machines: fleet.planned, growth: growth)
-        func space(_ name: String, _ bytes: Double?, _ size: Double?) -> [String]? {
-            bytes.map { [name, ($0 * payments).bytes + (size.map { " of \($0.bytes)" } ?? "")] }
-        }
-        let debtor = record.debtor.map { debtor -> [String] in
-            let (rate, most) = (debtor.share * fleet.peak * growth, debtor.shardRate * fleet.speed)
-            return ["largest debtor", "\(rate.rate) TPS, its shard takes \(most.rate)"]
-        }
-        let rows = [
-            debtor, space("memory", record.memoryBytesPerPayment, requirements.machine.memoryBytes),
-            space("disk", record.diskBytesPerPayment, requirements.machine.diskBytes),
-            record.restartMicrosPerPayment.map {
-                ["restart", "\(($0 * payments / 6e7).rounded(places: 1).plain) min"]
-            },
-        ]
-        let year = time(after: 0).year + requirements.years
-        return Section(title: "Derived: the fullest machine in \(year)", rows: rows.compactMap { $0 })
-    }
-
     private func assumptions(_ fleet: Fleet) -> Section {
-        let (machine, faults) = (requirements.machine, requirements.faults)
-        let sizes = [
-            "\(machine.cores?.plain ?? "measured") cores", machine.memoryBytes.map { "\($0.bytes) memory" },
-            machine.diskBytes.map { "\($0.bytes) disk" }, machine.price.map { "$\(Fixed($0, 2)) an hour" },
-        ]
+        let (faults, stored) = (requirements.faults, record.storedPayment)
         let rows = [
-            ["--peak", "\((fleet.peak / requirements.events).rate) TPS on a usual day"],
+            ["--peak", "\(requirements.peak.rate) TPS on a usual day"],
             ["--events", "\(requirements.events.plain) times as many on the busiest day"],
             ["--average", "\(fleet.average.rate) TPS"],
             ["--growth", "\(requirements.growth.all.map(\.percent).joined(separator: ", ")) a year"],
-            ["--survive", survival.name], ["--machine", sizes.compactMap { $0 }.joined(separator: ", ")],
+            ["--survive", basis.survival.name],
             ["--faults", "\(faults.node.plain) a year of each machine, \(faults.city.plain) of each city"],
             ["--retain", "\(requirements.retainedDays) closed days, and \(Fleet.openDays) open ones"],
+            ["--mix", record.mix == .clearing ? "clearing; the banks' own time comes on top" : record.mix.rawValue],
+            ["a payment", "\(stored.memoryBytes.rate) bytes of memory, \(stored.diskBytes.rate) of disk"],
             [
                 "utilisation",
                 "\(Fleet.usableSpeed.percent) of capacity, \(Fleet.usableSpace.percent) of memory and disk",
             ],
-            ["scaling", "linear with machines and cores"],
+            ["scaling", "linear with machines, and with cores up to \(fleet.usableCores.rounded(places: 2).plain)"],
         ]
         return Section(title: "Assumed", rows: rows)
     }
+}
+
+extension Offer {
+    fileprivate func count(after years: Int) -> String { years < machines.count ? "\(machines[years])" : "-" }
 }

@@ -6,36 +6,32 @@ extension Forecast {
     /// What could lead to a wrong purchase.
     var warnings: [String] {
         var texts: [String] = []
-        let (both, cluster) = (PlanRequirements.Survival.both, record.cluster)
-        if survival == .city, !both.isPossible(replicas: cluster.replicas, cities: cluster.cities) {
+        let (both, survival) = (PlanRequirements.Survival.both, basis.survival)
+        if survival == .city, !both.isPossible(replicas: basis.replicas, cities: basis.cities) {
             texts.append("to survive a city and one more machine takes \(both.remedy)")
         }
         if record.searches.contains(where: { $0.loss != .nothing }), record.share == nil {
             texts.append("the nodes shared the CPU, so the rates after a loss are too high")
         }
-        if let rate = record.safeRate, let whole = record.search(.nothing)?.found.rate, rate < whole {
-            texts.append("the cluster recovers only at \(rate.rate) TPS, so the forecast uses this rate")
+        if record.mix != .clearing { texts.append("no bank authorised the payments, so they were cheap") }
+        if record.unserved >= 0.001 {
+            texts.append(
+                "the ledger rejected up to \(record.unserved.percent) of the payments, as it does without room for "
+                    + "refunds or without liquidity. The forecast does not count them as capacity")
         }
-        guard let fleet else { return texts }
+        guard let purchase else { return texts }
         let parts = [
             (survival != .nothing && record.search(survival.measured) == nil, survival.name),
-            (record.overload == nil, "an overload"), (record.debtor == nil, Resource.debtor.name),
+            (record.overload == nil, "an overload"), (record.shardRate == nil, "the largest shard alone"),
             (record.memoryBytesPerPayment == nil || record.diskBytesPerPayment == nil, "memory and disk"),
         ]
         let unmeasured = parts.filter(\.0).map(\.1).joined(separator: ", ")
-        if !unmeasured.isEmpty { texts.append("the forecast may be too good. Not measured: \(unmeasured)") }
-        if requirements.machine.memoryBytes == nil || requirements.machine.diskBytes == nil {
-            texts.append("memory and disk count only if --machine gives their sizes")
-        }
-        if let cores = requirements.machine.cores, cores > fleet.cores {
+        if !unmeasured.isEmpty { texts.append("not measured, but assumed: \(unmeasured)") }
+        let (nodes, cores) = (record.cluster.nodes, record.coresPerNode)
+        if purchase.today > 2 * nodes || purchase.fleet.size(.cpu, of: purchase.best.machine) > 2 * cores {
             texts.append(
-                "only \(fleet.cores.rounded(places: 2).plain) of \(cores.plain) cores count: no more are measured")
-        }
-        if fleet.machines(for: fleet.growth(after: requirements.years)) == nil {
-            texts.append("the planned years need more than \(Limits.maximumNodes) machines, the most in a cluster")
-        }
-        if fleet.planned > 2 * cluster.nodes {
-            texts.append("only \(cluster.nodes) were measured: measure more machines before you buy \(fleet.planned)")
+                "the run had \(nodes.counted("node")) of \(cores.rounded(places: 2).plain) cores: measure on machines "
+                    + "like the advised ones before you buy")
         }
         return texts
     }

@@ -1,59 +1,68 @@
 import ClearingModel
 import Text
 
-/// A cluster's capacity, how long it is enough, and what to buy. Made from a measurement and the requirements alone.
+/// What to buy, and how long it is enough. Made from a measurement and the requirements alone.
 package struct Forecast: Sendable {
-    /// Why there is no forecast.
-    private struct Obstacle: Sendable {
-        var verdict: Verdict
-        var text: String
+    /// The forecast for scripts.
+    package struct Summary: Codable, Hashable, Sendable {
+        package var verdict: Verdict
+        package var conclusion: [String]
+        package var warnings: [String]
+        package var replicas: Int
+        package var cities: Int
+        /// `nil` = the run has measured nothing.
+        package var buy: Offer?
+        package var sizes: [Offer]
     }
 
     let record: PlanRecord
     let requirements: PlanRequirements
-    let survival: PlanRequirements.Survival
-    /// `nil` = there is no forecast: none is wanted, or an obstacle prevents it.
-    let fleet: Fleet?
-    private let obstacle: Obstacle?
+    let basis: Basis
+    /// `nil` = the run has measured nothing.
+    let purchase: Purchase?
 
     package init(_ record: PlanRecord, _ requirements: PlanRequirements) {
         self.record = record
         self.requirements = requirements
-        let cluster = record.cluster
-        let losses: [PlanRequirements.Survival] = [.city, .node]
-        let worst = losses.first { $0.isPossible(replicas: cluster.replicas, cities: cluster.cities) }
-        survival = requirements.survive ?? worst ?? .nothing
-        obstacle = Self.obstacle(record, requirements, survival)
-        fleet = obstacle == nil ? Fleet(record, requirements, survival) : nil
+        basis = Basis(record, requirements)
+        let fleet = Fleet(record: record, requirements: requirements, basis: basis)
+        purchase = basis.nodeRate > 0 ? Purchase(fleet) : nil
     }
 
-    /// Failed = not enough for the peak. Unknown = too noisy, or not measured to the end. Inconclusive = a lower bound.
+    /// Failed = no machine size fits, or the cluster misses the SLO. Unknown = the forecast rests on a range or an
+    /// assumption. Inconclusive = it rests on a lower bound.
     package var verdict: Verdict {
-        if let obstacle { return obstacle.verdict }
-        let short = fleet?.ends(machines: record.cluster.nodes).filter { $0.growth < 1 } ?? []
-        // More throughput than was measured does not help if memory runs out first.
-        if isLowerBound { return short.contains { $0.resource != .throughput } ? .failed : .inconclusive }
-        return short.isEmpty ? .valid : .failed
+        .worst(of: basis.remarks.map(\.verdict) + [purchase?.hasFittingSize == false ? .failed : .valid])
     }
 
-    /// The conclusion in sentences, the verdict first.
-    var conclusion: [String] {
-        if let obstacle { return [obstacle.text] }
-        let caveat = isLowerBound ? ["The capacity may be higher: no trial has saturated the cluster."] : []
-        guard let fleet else {
-            return ["The capacity is \((record.safeRate ?? 0).rate) TPS within \(record.slo.name)."] + caveat
-        }
-        let (planned, measured) = (fleet.planned, record.cluster.nodes)
-        return (planned == measured ? [planned] : [planned, measured]).map { fate(of: $0, fleet) } + caveat
+    package var summary: Summary {
+        Summary(
+            verdict: verdict, conclusion: conclusion, warnings: warnings, replicas: basis.replicas,
+            cities: basis.cities, buy: purchase?.best, sizes: purchase?.offers ?? [])
     }
 
-    /// How long so many machines are enough.
-    private func fate(of machines: Int, _ fleet: Fleet) -> String {
-        let subject = "\(machines.counted("machine")) \(machines == 1 ? "is" : "are")"
-        let first = fleet.ends(machines: machines)[0]
-        guard first.growth >= 1 else { return "\(subject) not enough today, because of \(first.resource.name)." }
-        guard let month = self.month(of: first.growth) else { return "\(subject) enough for 50 years." }
-        return "\(subject) enough until \(month): \(first.resource.name) runs out first."
+    /// The conclusion in sentences. The first one says what to buy today.
+    var conclusion: [String] { (purchase.map(advice) ?? []) + basis.remarks.map(\.text) }
+
+    private func advice(_ purchase: Purchase) -> [String] {
+        let (best, first) = (purchase.best, purchase.ends[0])
+        var shape = record.cluster
+        (shape.replicas, shape.cities) = (basis.replicas, basis.cities)
+        let (years, limit) = (best.machines.count, purchase.fleet.limits(best)[0])
+        let texts = [
+            "Buy \(purchase.today.counted("machine")) today: \(best.machine.text).",
+            purchase.hasFittingSize ? nil : "No size of --machine is enough today. This is the nearest one that is.",
+            "Make \(best.shards.counted("shard")), with \(shape.text).",
+            record.debtors.first.map {
+                "The largest debtor has \($0.rounded(places: 2).percent) of the payments, and cannot be split."
+            },
+            month(of: first.growth).map { "This is enough until \($0): \(first.resource.name) runs out first." }
+                ?? "This is enough for 50 years.",
+            years > requirements.years
+                ? "In \(year(years - 1)) you need \(best.machines[years - 1].counted("machine")) of this size."
+                : "In \(year(years)) no number of these machines is enough, because of \(limit.resource.name).",
+        ]
+        return texts.compactMap { $0 }
     }
 
     /// The month in which payments have grown so much. `nil` = not within 50 years.
@@ -64,72 +73,24 @@ package struct Forecast: Sendable {
         return years < 50 ? time(after: years).month : nil
     }
 
+    func year(_ count: Int) -> Int { time(after: 0).year + count }
+
     func time(after years: Double) -> WallTime {
         // The mean year of the calendar has 365.2425 days.
         WallTime(milliseconds: requirements.date + UInt64(years * 365.2425 * 86_400_000))
     }
 }
 
-// MARK: - Obstacles
-
-extension Forecast {
-    /// The searches on which the conclusion rests.
-    private static func searches(_ record: PlanRecord, _ survival: PlanRequirements.Survival) -> [PlanRecord.Search] {
-        record.searches.filter { $0.loss == .nothing || $0.loss == survival.measured }
-    }
-
-    private var isLowerBound: Bool { Self.searches(record, survival).contains { $0.found.verdict == .atLeast } }
-
-    private static func obstacle(
-        _ record: PlanRecord, _ requirements: PlanRequirements, _ survival: PlanRequirements.Survival
-    ) -> Obstacle? {
-        let (cluster, slo) = (record.cluster, record.slo)
-        if !survival.isPossible(replicas: cluster.replicas, cities: cluster.cities) {
-            return Obstacle(
-                verdict: .failed,
-                text: "No number of machines survives \(survival.name) with \(cluster.text). That takes "
-                    + "\(survival.remedy).")
-        }
-        if requirements.slo(usual: slo) != slo {
-            return Obstacle(
-                verdict: .unknown,
-                text: "The run has measured another SLO: \(slo.name), and \(slo.errors.percent) errors. "
-                    + "Measure again, without --from.")
-        }
-        guard let whole = record.search(.nothing)?.found, let safeRate = record.safeRate else {
-            return Obstacle(
-                verdict: .unknown,
-                text: "The run ended before it found the capacity. Measure again, with more time: --budget.")
-        }
-        let searches = Self.searches(record, survival)
-        func state(_ search: PlanRecord.Search) -> String {
-            search.loss == .nothing ? "" : "after \(survival.name), "
-        }
-        if let search = searches.first(where: { $0.found.verdict == .never }) {
-            let rate = search.found.range.upperBound.rate
-            return Obstacle(
-                verdict: .failed,
-                text: "\(state(search))not even \(rate) TPS meet \(slo.name).".sentence
-                    + " Allow more latency with --slo.")
-        }
-        for search in searches {
-            guard let flaw = record.flaw(of: search.found) else { continue }
-            let range = record.range(of: search.found)
-            let rate = "\(state(search))the capacity is \(range) TPS within \(slo.name).".sentence
-            return Obstacle(verdict: .unknown, text: "\(rate) \(flaw)")
-        }
-        if whole.rate == 0 {
-            return Obstacle(
-                verdict: .inconclusive, text: "The load generator was the bottleneck in every trial: nothing is known.")
-        }
-        if safeRate == 0 {
-            return Obstacle(verdict: .failed, text: "After an overload, the cluster does not recover at any rate.")
-        }
-        return nil
-    }
-}
-
 extension PlanRecord.Cluster {
     /// `3 replicas in 3 cities`
     var text: String { "\(replicas.counted("replica")) in \(cities) \(cities == 1 ? "city" : "cities")" }
+}
+
+extension PlanRequirements.Machine {
+    /// `8 cores, 64 GB memory, 2 TB disk`
+    var text: String {
+        let faster = speed == 1 ? "" : " at \(speed.plain) times the measured speed"
+        return "\(cores.plain) \(cores == 1 ? "core" : "cores")\(faster), \(memoryBytes.bytes) memory, "
+            + "\(diskBytes.bytes) disk"
+    }
 }

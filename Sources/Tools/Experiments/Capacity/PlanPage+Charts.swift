@@ -36,9 +36,10 @@ extension PlanPage {
         }.filter { !$0.points.isEmpty }
     }
 
-    /// How the peak grows, and when it is more than the planned machines take.
+    /// How the peak grows, and when it is more than today's machines take.
     static func growth(_ forecast: Forecast) -> Markup {
-        guard let fleet = forecast.fleet, let first = fleet.ends(machines: fleet.planned).first else { return "" }
+        guard let purchase = forecast.purchase else { return "" }
+        let (fleet, first, today) = (purchase.fleet, purchase.ends[0], purchase.today)
         let growth = forecast.requirements.growth
         let planned = Double(forecast.requirements.years)
         let crossing = Fleet.years(until: first.growth, rate: growth.middle)
@@ -60,13 +61,13 @@ extension PlanPage {
         let scale = Scale.linear(to: max(highest, min(capacity, 2 * highest)) * 1.05)
         var chart = Chart("Peak load, TPS", series, on: months, scale: scale, text: Readable.whole)
         chart.height = 180
-        chart.limit = (capacity, "\(fleet.planned.counted("machine")): \(capacity.rate) TPS")
+        chart.limit = (capacity, "\(today.counted("machine")): \(capacity.rate) TPS")
         for (name, rate) in [("high growth", growth.high), ("middle", growth.middle), ("low", growth.low)] {
             let years = Fleet.years(until: first.growth, rate: rate)
             if years <= end { chart.marks.append((years, "\(name): \(forecast.time(after: years).month)")) }
         }
         return Page.plot(
-            "How long \(fleet.planned.counted("machine")) \(fleet.planned == 1 ? "is" : "are") enough",
+            "How long \(today.counted("machine")) \(today == 1 ? "is" : "are") enough",
             note: "Derived from the measured rates and the assumed growth.", [chart.markup, months.labels])
     }
 }

@@ -2,7 +2,7 @@ import ClearingModel
 import Reports
 import Text
 
-/// The report of `suanpan plan`: one HTML file with the verdict, the forecast, every trial and the conditions.
+/// The report of `suanpan plan`: one HTML file with the advice, the forecast, every trial and the conditions.
 package enum PlanPage {
     package static func html(_ record: PlanRecord, _ requirements: PlanRequirements) -> String {
         let forecast = Forecast(record, requirements)
@@ -12,7 +12,7 @@ package enum PlanPage {
         let body: Markup = """
             <h1>\(forecast.conclusion[0])</h1>
             \(leads)<code class='command'>\(record.command)</code>
-            \(warnings)\(latencies(record))\(growth(forecast))\(tables)\(trials(record))\(conditions(record))
+            \(warnings)\(growth(forecast))\(tables)\(latencies(record))\(trials(record))\(conditions(record))
             """
         return Page(title: forecast.conclusion[0], body: body).html
     }

@@ -11,7 +11,7 @@ extension PlanRecord {
         }
         let others = [
             RunFigure("capacity after an overload", overload == nil ? nil : safeRate, .high) { $0.rate },
-            RunFigure("capacity of one shard", debtor?.shardRate, .high) { $0.rate },
+            RunFigure("capacity of one shard", shardRate, .high) { $0.rate },
             RunFigure("memory per payment", memoryBytesPerPayment) { "\($0.short) bytes" },
             RunFigure("disk per payment", diskBytesPerPayment) { "\($0.short) bytes" },
             RunFigure("CPU time per payment", cost.map { $0.slope * 1e6 }) { "\($0.short) µs" },
@@ -21,7 +21,7 @@ extension PlanRecord {
 
     var allConditions: [String: String] {
         let own = [
-            "cores of a node": share?.plain ?? "shared", "nodes": "\(cluster.nodes)",
+            "cores of a node": share?.plain ?? "shared", "nodes": "\(cluster.nodes)", "mix": mix.rawValue,
             "shards": "\(cluster.shards), with \(cluster.text)", "SLO": "\(slo.name), \(slo.errors.percent) errors",
         ]
         return conditions.merging(own) { $1 }

@@ -12,21 +12,23 @@ extension PlanRecord {
         return min(rate, overload.recoveryRate)
     }
 
-    /// The capacity of one node: with the whole cluster, or after the loss if that is less.
-    func ratePerNode(after loss: Trial.Loss) -> Double? {
-        guard let rate = safeRate, cluster.nodes > 0 else { return nil }
-        let whole = rate / Double(cluster.nodes)
-        guard let search = self.search(loss), search.nodes > 0 else { return whole }
-        return min(whole, search.found.rate / Double(search.nodes))
+    /// What a stored payment takes: as measured, or as usual.
+    var storedPayment: Space {
+        Space(
+            memoryBytes: memoryBytesPerPayment ?? Space.payment.memoryBytes,
+            diskBytes: diskBytesPerPayment ?? Space.payment.diskBytes)
     }
 
+    /// The largest `Trial.unserved` of the trials that passed.
+    var unserved: Double { trials.filter { $0.verdict(slo) == .valid }.map(\.unserved).max() ?? 0 }
+
     /// The highest reference rate, divided by the lowest. 1 = they differ by at most 10%, which is no more than usual.
-    private var noise: Double {
+    var noise: Double {
         guard let low = references.min(), let high = references.max(), high > 1.1 * low, low > 0 else { return 1 }
         return high / low
     }
 
-    /// Why a rate is not exact enough to plan with it, and what to do. `nil` = it is exact enough.
+    /// Why only a range is known of a rate, and what to do. `nil` = the rate is exact enough.
     func flaw(of found: RateSearch.Found) -> String? {
         if references.count < 2 {
             return "The run ended before it knew whether something else used the machine: measure again."
@@ -57,6 +59,6 @@ extension PlanRecord {
         return passed.count < 4 ? nil : FittedLine(passed.map { ($0.decidedPerSecond, $0.nodeSeconds / $0.seconds) })
     }
 
-    /// CPU time that each node could use, in cores.
-    var coresPerNode: Double { share ?? Double(cores) / Double(max(cluster.nodes, 1)) }
+    /// CPU time that each node could use, in cores. A node has four threads that do its work.
+    var coresPerNode: Double { min(4, share ?? Double(cores) / Double(max(cluster.nodes, 1))) }
 }

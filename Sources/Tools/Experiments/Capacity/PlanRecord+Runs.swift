@@ -1,3 +1,4 @@
+import ClearingModel
 import Workload
 
 // What the experiments of a plan have shown. It follows from their records alone.
@@ -18,12 +19,39 @@ extension Trial {
         refused = Double(load.refusedCount + load.notSent) / due
         unknown = Double(load.unknown) / due
         late = Double(load.late) / due
+        (timedOut, unserved) = (load.timedOut, load.unserved)
         // A short pause at the very end says nothing about the trial.
         inFlight = Double(tenths.suffix(10).map(\.inFlight).median ?? 0)
         growthPerSecond = tenths.growthPerSecond
         generatorBusy = load.generatorBusy
         nodeSeconds = Double(run.sum(\.cpu.total, of: "node")) / 1e9
         throttledSeconds = run.throttledSeconds
+    }
+}
+
+/// Rejections are quick. Those that the mix does not intend must not make a cluster look good.
+extension LoadResult {
+    var timedOut: Double { share { (Outcome.debtorTimeout ... .creditorOffline).contains($0) } }
+
+    var unserved: Double {
+        let invalid: [Outcome] = [.creditorUnknown, .amountZero, .currencyNotAccepted]
+        return max(0, share { !invalid.contains($0) && !Outcome.declineReasons.contains($0) } - timedOut)
+    }
+
+    private func share(of counts: (Outcome) -> Bool) -> Double {
+        Double(Outcome.allCases.filter(counts).reduce(0) { $0 + rejected[$1.name, default: 0] }) / Double(max(sent, 1))
+    }
+}
+
+extension RunRecord {
+    /// The first second after a moment that meets the SLO. More than 15% of rejections show banks that are offline.
+    func steadySecond(after moment: Double, _ slo: ServiceLevelObjective) -> (begin: Double, end: Double)? {
+        let strict = tenths.map { tenth in
+            var tenth = tenth
+            tenth.slow += tenth.rejected - min(tenth.rejected, (tenth.accepted + tenth.rejected) * 15 / 100)
+            return tenth
+        }
+        return strict.steadySecond(after: moment, late: 1 - slo.quantile)
     }
 }
 
@@ -66,9 +94,7 @@ package struct OverloadTest: Sendable {
     }
 
     /// The first second within the SLO after the overload.
-    func recovery(_ run: RunRecord) -> (begin: Double, end: Double)? {
-        run.tenths.steadySecond(after: Self.end, late: 1 - slo.quantile)
-    }
+    func recovery(_ run: RunRecord) -> (begin: Double, end: Double)? { run.steadySecond(after: Self.end, slo) }
 
     /// `nil` if the load generator could not send so much.
     package func result(_ run: RunRecord) -> PlanRecord.Overload? {

@@ -1,3 +1,6 @@
+import ClearingModel
+import Workload
+
 /// Everything that a run of `suanpan plan` has measured. Forecast and report are made from it alone, so
 /// `suanpan plan --from` can evaluate new requirements without a cluster.
 package struct PlanRecord: Codable, Hashable, Sendable {
@@ -65,19 +68,6 @@ package struct PlanRecord: Codable, Hashable, Sendable {
         }
     }
 
-    /// The participant that pays most. All its payments go to one shard.
-    package struct Debtor: Codable, Hashable, Sendable {
-        /// Its part of all payments.
-        package var share: Double
-        /// Payments per second that its shard takes within the SLO.
-        package var shardRate: Double
-
-        package init(share: Double, shardRate: Double) {
-            self.share = share
-            self.shardRate = shardRate
-        }
-    }
-
     /// The command that repeats the run.
     package var command: String
     /// Milliseconds since 1970.
@@ -90,6 +80,7 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     /// was gone, so the rates without it are too high.
     package var share: Double?
     package var cluster: Cluster
+    package var mix = LoadMix.clearing
     /// The requirements when the run began. `suanpan plan --from` changes parts of it.
     package var requirements: PlanRequirements
     /// The SLO that was measured.
@@ -103,7 +94,10 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     package var searches: [Search] = []
     package var outages: [Outage] = []
     package var overload: Overload?
-    package var debtor: Debtor?
+    /// The shares of the largest debtors in all payments, the largest first.
+    package var debtors = Population.generate().largest.map(\.share)
+    /// Payments per second that the largest debtor's shard takes within the SLO, if the others are idle.
+    package var shardRate: Double?
     /// What one payment takes on each node that has a copy of it. `nil` = not measured.
     package var memoryBytesPerPayment: Double?
     package var diskBytesPerPayment: Double?

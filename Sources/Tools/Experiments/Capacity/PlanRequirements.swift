@@ -10,14 +10,26 @@ package struct PlanRequirements: Codable, Hashable, Sendable {
         case both = "city+node"
     }
 
-    /// A machine that somebody can buy. `nil` = not said.
+    /// A machine that somebody can buy.
     package struct Machine: Codable, Hashable, Sendable {
-        package var cores: Double?
-        package var memoryBytes: Double?
-        package var diskBytes: Double?
-        /// Of one machine for an hour.
+        package var cores = 8.0
+        /// Of a core, as a multiple of a measured core.
+        package var speed = 1.0
+        package var memoryBytes = 64e9
+        package var diskBytes = 2e12
+        /// Of one machine for an hour. `nil` = not said.
         package var price: Double?
         package init() {}
+
+        /// From 4 cores, 32 GB and 1 TB to 16 times as much, at prices like those of a cloud.
+        static let usual = [0.5, 1, 2, 4, 8].map { (factor: Double) in
+            var machine = Machine()
+            machine.cores *= factor
+            machine.memoryBytes *= factor
+            machine.diskBytes *= factor
+            machine.price = 0.5 * factor
+            return machine
+        }
     }
 
     /// Growth in a year: 0.4 = 40%.
@@ -43,8 +55,8 @@ package struct PlanRequirements: Codable, Hashable, Sendable {
 
     /// Milliseconds since 1970. `peak` and `average` are the rates of this time.
     package var date: UInt64
-    /// Payments per second in the busiest hour of a usual day. `nil` = no forecast is wanted.
-    package var peak: Double?
+    /// Payments per second in the busiest hour of a usual day.
+    package var peak = 80_000.0
     /// Payments per second over a whole day. `nil` = a quarter of the peak.
     package var average: Double?
     /// The peak of the busiest day in a year, divided by the peak of a usual day.
@@ -53,7 +65,8 @@ package struct PlanRequirements: Codable, Hashable, Sendable {
     package var years = 3
     /// `nil` = as much as the replicas allow, but at most a city.
     package var survive: Survival?
-    package var machine = Machine()
+    /// The sizes to compare: at least one.
+    package var machines = Machine.usual
     package var faults = Faults()
     /// Closed business days whose payments are kept.
     package var retainedDays = 2

@@ -6,10 +6,10 @@ import Reports
 /// Measures a cluster's capacity.
 ///
 /// ```
-/// reference ──▶ search ──▶ overload, largest debtor, restart ──▶ a node down: outage, search ──▶ reference
+/// reference ──▶ search ──▶ largest debtor, overload, restart ──▶ a node down: outage, search ──▶ reference
 ///           ──▶ a city down: outage, search ──▶ reference
 /// ```
-/// A short run has only the references and the first search.
+/// A short run has only the references, the first search, and the largest debtor if time is left.
 package final class PlanRun {
     /// A cluster that belongs to the plan is the usual one of a testbed: six nodes in three cities.
     package static let shape = Scenario.Cluster()
@@ -42,11 +42,11 @@ package final class PlanRun {
         _ record: PlanRecord, in workspace: Workspace, isOwn: Bool, seconds: Double,
         log: @escaping @Sendable (String) -> Void
     ) async throws -> (record: PlanRecord, failure: (any Error)?) {
-        let stage = try await PlanStage(in: workspace, isOwn: isOwn, log: log)
+        let stage = try await PlanStage(in: workspace, isOwn: isOwn, mix: record.mix, log: log)
         let run = PlanRun(record, stage, seconds: seconds)
         var failure: (any Error)?
         do { try await run.measure() } catch { failure = error }
-        await stage.testbed.remove()
+        await stage.end()
         return (run.record, failure)
     }
 
@@ -66,6 +66,9 @@ package final class PlanRun {
             record.memoryBytesPerPayment = stage.footprint.memoryBytesPerPayment
             record.diskBytesPerPayment = stage.footprint.diskBytesPerPayment
         }
+        let population = try await stage.population()
+        record.debtors = population.largest.map(\.share)
+        try await stage.startBanks()
         let emptyStart = try await isShort ? nil : stage.restart()
         let fastest = try await reference()
         // The disk is still busy with the payments of the reference.
@@ -73,13 +76,14 @@ package final class PlanRun {
         try await search(.nothing, from: fastest / 2)
         // Later loads are uneven on purpose.
         record.imbalance = stage.footprint.imbalance
-        if !isShort, let rate = record.searches.first?.found.rate, rate > 0 {
+        let rate = record.searches.first?.found.rate ?? 0
+        if rate > 0 { try await measureShard(of: population.banks[0], rate) }
+        if rate > 0, !isShort {
             stage.log("overload: \(Readable.whole(1.3 * rate)) TPS for 10 s, then fewer")
             record.overload = try await stage.overload(rate, slo)
             if record.overload == nil {
                 stage.log("    inconclusive: the load generator was the bottleneck; \(timeLeft)")
             }
-            try await measureDebtor(rate)
             if let emptyStart { try await measureRestart(emptyStart) }
             for loss in [Trial.Loss.node, .city] {
                 guard try await lose(loss, at: Self.lossPart * rate) else { continue }
@@ -138,15 +142,13 @@ package final class PlanRun {
     }
 
     /// Finds out what a single shard takes: only the largest debtor pays.
-    private func measureDebtor(_ rate: Double) async throws {
-        guard let debtor = try await stage.largestDebtor() else { return }
-        var search = RateSearch(slo: slo, start: rate / 4, seconds: seconds / 2, isQuick: true)
+    private func measureShard(of debtor: Population.Share, _ rate: Double) async throws {
+        var search = RateSearch(slo: slo, start: rate / 2, seconds: seconds / 2, isQuick: true)
         // The other figures are about usual payments, so these trials stay out of the record.
         try await run(&search, "only the largest debtor", debtor: debtor.participant) { _ in }
-        guard let found = search.result, found.verdict != .atLeast, found.isNarrow else { return }
-        // Institutions still make payouts, on other shards.
-        let part = 1 - Population.payoutShare
-        record.debtor = PlanRecord.Debtor(share: debtor.share * part, shardRate: found.rate * part)
+        guard let found = search.result, found.rate > 0 else { return }
+        // The shard has taken its share of the first search too. Institutions still make payouts, on other shards.
+        record.shardRate = max(found.range.lowerBound, rate * debtor.share) * (1 - Population.payoutShare)
     }
 
     /// - Parameter emptyStart: how many seconds the nodes needed without payments.

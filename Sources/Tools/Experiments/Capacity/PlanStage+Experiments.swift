@@ -26,7 +26,14 @@ extension PlanStage {
 
     /// How many payments per second the cluster takes in a closed loop.
     func fastest(seconds: Double) async throws -> Double {
-        try await run(experiment(at: nil, seconds: seconds, nil)).load.acceptedPerSecond
+        var experiment = try await experiment(at: nil, seconds: seconds, nil)
+        // With more in flight, authorisation requests would time out in the queues of a slow cluster.
+        experiment.scenario.load.inFlight = 8_192
+        // A busy machine may decide nothing for seconds. So the load goes on until it has a rate, or is hopeless.
+        experiment.scenario.load.payments = 1_000
+        experiment.isOver = { $0.tenths.last?.end ?? 0 > seconds + 60 }
+        let load = try await run(experiment).load
+        return load.acceptedInTime == 0 ? 0 : load.decidedPerSecond * (1 - min(load.timedOut, 0.99))
     }
 
     /// Returns `nil` if the load generator could not send so much.
@@ -47,31 +54,30 @@ extension PlanStage {
         experiment.isOver = { run in
             // A shard with few payments may still be unavailable when the others are steady.
             guard let fault = run.faults.first, PlanRecord.Outage(run, loss: loss).seconds != nil else { return false }
-            return run.tenths.steadySecond(after: fault.begin, late: 1 - slo.quantile) != nil
+            return run.steadySecond(after: fault.begin, slo) != nil
         }
         self.loss = loss
         return PlanRecord.Outage(try await run(experiment), loss: loss)
     }
 
-    func largestDebtor() async throws -> Population.Share? {
-        try await workspace.loadConfiguration(plan: .maximum(seconds: 1), asBureau: true).population.banks.first
+    func population() async throws -> Population {
+        try await workspace.loadConfiguration(plan: .maximum(seconds: 1), asBureau: true).population
     }
 
-    /// Single payments without authorisation, as most clients send them. Simulated banks would take longer than the
-    /// cluster.
+    /// Single payments, as most clients send them.
     ///
     /// - Parameter rate: `nil` = as many as the cluster takes.
     private func experiment(
         at rate: Double?, seconds: Double, _ slo: ServiceLevelObjective?, warmsUp: Bool = true,
         losing loss: Trial.Loss? = nil
     ) async throws -> Experiment {
-        var scenario = Scenario(name: "trial")
+        var scenario = Self.scenario(mix)
         scenario.load.rate = rate.map { max(1, Int($0.rounded())) }
         scenario.load.seconds = seconds
         scenario.load.warmUp = warmsUp ? min(10, seconds / 2) : 0
         scenario.load.connections = 4 * testbed.topology.nodes.count
-        // Hardly any machine takes more than a million a second.
-        try await makeRoom(for: (rate ?? 1e6) * (seconds + scenario.load.warmUp))
+        // Hardly any machine takes more than a million a second, or half as many with authorisation.
+        try await makeRoom(for: (rate ?? (mix == .clearing ? 5e5 : 1e6)) * (seconds + scenario.load.warmUp))
         if let loss {
             scenario.steps = [.init(1, .at(scenario.load.steady), try await powerOff(loss), seconds: seconds)]
         }

@@ -3,19 +3,20 @@ import Faults
 import LocalCluster
 import ServiceLifecycle
 import Text
+import Workload
 
 /// The testbed of a plan, and what it has lost at the moment.
 ///
 /// A cluster that belongs to the plan is replaced by a new one when it has filled the disk or the memory, and after a
 /// loss. That is quicker than to wait until the lost nodes have caught up.
 final class PlanStage {
-    /// The nodes together may use this part of the CPUs. The rest is for the load, and for the kernel's own work.
+    /// The nodes together may use this part of the CPUs. The rest is for the load, the banks and the kernel.
     private static let nodesPart = 0.7
-    /// What a payment takes on each node that keeps it, with a reserve (docs/concepts/performance.md).
-    private static let bytesPerPayment = (disk: 220.0, memory: 35.0)
-    private static let memoryReserve = 512.0 * 1_048_576
+    /// A trial may take so many times as much memory and disk as usual.
+    private static let reserve = 1.25
 
     let workspace: Workspace
+    let mix: LoadMix
     let log: @Sendable (String) -> Void
     /// Each node's share of the CPUs. `nil` = all nodes use all CPUs.
     let cpus: Double?
@@ -24,27 +25,61 @@ final class PlanStage {
     var footprint = Footprint()
     /// Whether the cluster has taken payments.
     var isUsed = false
+    /// The simulated banks that ran in a cluster that does not belong to the plan.
+    private var earlierBanks: Child?
 
     /// - Parameter isOwn: whether a new cluster is made in the workspace. Otherwise one runs there.
-    init(in workspace: Workspace, isOwn: Bool, log: @escaping @Sendable (String) -> Void) async throws {
+    init(in workspace: Workspace, isOwn: Bool, mix: LoadMix, log: @escaping @Sendable (String) -> Void) async throws {
         self.workspace = workspace
+        self.mix = mix
         self.log = log
         if isOwn {
             let share = (Self.nodesPart * Double(Host.processors) / Double(PlanRun.shape.nodes)).rounded(places: 2)
             cpus = (try? CPULimits.check(cpus: share)) == nil ? nil : share
             log("making a cluster of \(PlanRun.shape.nodes) nodes in \(workspace.root)")
-            testbed = try await Testbed.start(for: Scenario(name: "plan"), in: workspace, cpus: cpus)
+            testbed = try await Testbed.start(for: Self.scenario(mix), in: workspace, cpus: cpus)
         } else {
             cpus = try await workspace.status().cpuLimit?.cpus
             testbed = try await Testbed.attach(to: workspace, log: log)
+            let children = try await testbed.supervisor.children()
+            earlierBanks = children.first { $0.isRunning && $0.name == Child.banks().name }?.child
         }
+    }
+
+    /// It has no banks of its own, because those of the stage serve all trials.
+    static func scenario(_ mix: LoadMix) -> Scenario {
+        var scenario = Scenario(name: "trial")
+        scenario.load.mix = mix.rawValue
+        return scenario
+    }
+
+    /// Starts banks that respond at once, in place of the usual ones. A bank's own time would hide the cluster's.
+    func startBanks() async throws {
+        guard mix == .clearing else { return }
+        try await cancelWhenGracefulShutdown { [testbed] in
+            try await testbed.supervisor.start(.banks(["--latency", "0", "--bookings"]))
+            try await testbed.supervisor.awaitBanks()
+        }
+    }
+
+    /// Removes a cluster that belongs to the plan. Another one gets its banks back.
+    func end() async {
+        await testbed.remove()
+        guard !testbed.isOwn, mix == .clearing else { return }
+        // This has a task of its own, because the caller's may be cancelled.
+        let restoring = Task { [supervisor = testbed.supervisor, earlierBanks] in
+            guard let earlierBanks else { return try await supervisor.stop(Child.banks().name) }
+            try await supervisor.start(earlierBanks)
+        }
+        if case .failure(let error) = await restoring.result { log("the banks are not as they were: \(error)") }
     }
 
     /// Removes all payments, if the cluster belongs to the plan. With many payments it is slower.
     func empty() async throws {
         guard testbed.isOwn, isUsed else { return }
         await testbed.remove()
-        testbed = try await Testbed.start(for: Scenario(name: "plan"), in: workspace, cpus: cpus)
+        testbed = try await Testbed.start(for: Self.scenario(mix), in: workspace, cpus: cpus)
+        try await startBanks()
         isUsed = false
         footprint.nodesStart()
         // The new cluster loses the same as the old one.
@@ -65,9 +100,9 @@ final class PlanStage {
 
     private func shortage(_ payments: Double) -> LaunchError? {
         let topology = testbed.topology
-        let copies = payments * Double(topology.placements[0].nodes.count)
+        let copies = payments * Double(topology.placements[0].nodes.count) * Self.reserve
         let reserve = Limits.diskReserveBytes + Limits.segmentBytes * topology.nodes.count
-        let disk = copies * Self.bytesPerPayment.disk + Double(reserve)
+        let disk = copies * Space.payment.diskBytes + Double(reserve)
         if let free = FileStore.freeBytes(workspace.root).map({ Double($0) }), free < disk {
             let advice =
                 testbed.isOwn ? "name a file on a larger disk with --out" : "start the cluster on an empty disk"
@@ -75,7 +110,8 @@ final class PlanStage {
                 "the disk of \(workspace.root) is too small for the next trial: \(free.bytes) are free, and "
                     + "\(disk.bytes) are needed. Free space, or \(advice)")
         }
-        let (memory, free) = (copies * Self.bytesPerPayment.memory + Self.memoryReserve, Double(Host.freeMemoryBytes))
+        let memory = copies * Space.payment.memoryBytes + Space.emptyNode.memoryBytes
+        let free = Double(Host.freeMemoryBytes)
         guard free < memory else { return nil }
         return .failed(
             "this machine has too little memory for the next trial: \(free.bytes) are free, and \(memory.bytes) are "
@@ -120,6 +156,7 @@ final class PlanStage {
         footprint.nodesStart()
         let seconds = try await cancelWhenGracefulShutdown(testbed.restart)
         try await awaitHealth()
+        try await startBanks()
         // For a while few nodes lead most shards, and the cluster is faster or slower than usual.
         try await waitUntil(for: .seconds(30)) {
             if Task.isShuttingDownGracefully { throw LaunchError.interrupted }

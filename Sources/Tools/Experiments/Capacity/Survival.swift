@@ -36,15 +36,20 @@ extension PlanRequirements.Survival {
         machinesLeft(of: replicas, cities: cities) > replicas / 2
     }
 
-    /// What makes it possible, the fewest replicas first: `5 replicas in 5 cities, or 7 in 4`.
-    var remedy: String {
+    /// What makes it possible, the fewest replicas first.
+    var remedies: [(replicas: Int, cities: Int)] {
         var ways: [(replicas: Int, cities: Int)] = []
         for replicas in stride(from: 3, through: Limits.maximumReplicas, by: 2) {
             let cities = (1...replicas).first { isPossible(replicas: replicas, cities: $0) }
             // More replicas are no remedy if they need as many cities.
             if let cities, cities < ways.last?.cities ?? Int.max { ways.append((replicas, cities)) }
         }
-        return ways.enumerated().map { position, way in
+        return ways
+    }
+
+    /// `5 replicas in 5 cities, or 7 in 4`
+    var remedy: String {
+        remedies.enumerated().map { position, way in
             position > 0
                 ? "\(way.replicas) in \(way.cities)"
                 : "\(way.replicas) replicas in \(way.cities) \(way.cities == 1 ? "city" : "cities")"

@@ -38,7 +38,7 @@ extension Trial {
 
     /// Which part of the SLO the trial did not keep. `nil` = it kept all of it.
     private func miss(of slo: ServiceLevelObjective) -> String? {
-        let errors = refused + unknown
+        let errors = refused + unknown + timedOut
         if inFlight > slo.mostInFlight(at: rate) { return "\(inFlight.rate) payments were in flight" }
         if errors > slo.errors { return "\(errors.percent) refused or timed out" }
         if decidedPerSecond < 0.99 * rate { return "only \((decidedPerSecond / rate).percent) decided" }

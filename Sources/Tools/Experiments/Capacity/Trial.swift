@@ -25,6 +25,11 @@ package struct Trial: Codable, Hashable, Sendable {
     /// Parts of all payments: refused because of overload, and without a known outcome.
     package var refused = 0.0
     package var unknown = 0.0
+    /// The part that the ledger rejected because a bank got its authorisation request too late, or was offline.
+    package var timedOut = 0.0
+    /// The part that it rejected for a reason that the mix does not intend, such as no room for refunds. This is no
+    /// error of the SLO, but it is less work than a payment.
+    package var unserved = 0.0
     /// Payments in flight at the end, and by how many a second their number grew.
     package var inFlight = 0.0
     package var growthPerSecond = 0.0

@@ -4,12 +4,14 @@ import Text
 /// The file in which runs are kept: `run.json` of a chaos run, the cases that `suanpan bench --json` prints, or a plan.
 package struct RunFile: Codable, Sendable {
     private struct Head: Decodable { var version: Int }
-    private static let currentVersion = 3
+    private static let currentVersion = 4
 
     private var version = currentVersion
     package var runs: [RunRecord]
     /// A plan keeps only the figures of its many runs.
     package var plan: PlanRecord?
+    /// What follows from the plan. It is written for scripts.
+    package var forecast: Forecast.Summary?
 
     package init(runs: [RunRecord] = [], plan: PlanRecord? = nil) { (self.runs, self.plan) = (runs, plan) }
 
