@@ -193,12 +193,6 @@ struct CommandTests {
         #expect(outcome.code == 78 && outcome.error.contains("use the program that made it"), "\(outcome)")
     }
 
-    /// It says so at once, and measures nothing.
-    @Test func aPlanThatNoMachinesFulfil() throws {
-        let outcome = try run(["plan", "--survive", "city+node"])
-        #expect(outcome.code == 1 && outcome.out.contains("No number of machines survives"), "\(outcome)")
-    }
-
     /// Presses Tab at the end of a line.
     @Test(arguments: [
         (["clu"], ["cluster"]), (["cluster", "kill", "a"], ["all"]), (["cluster", "cert"], ["certificates"]),

@@ -3,7 +3,7 @@ import Foundation
 import Testing
 
 struct ForecastTests {
-    /// The exit code and the first sentence.
+    /// The exit code and the text.
     private static func answer(
         _ change: (inout PlanRecord) -> Void = { _ in }, _ ask: (inout PlanRequirements) -> Void = { _ in }
     ) -> (code: Int32, text: String) {
@@ -19,139 +19,160 @@ struct ForecastTests {
     }
 
     @Test func text() {
-        #expect(
-            Forecast(PlanSample.record(), PlanSample.requirements).text == """
-                21 machines are enough until 2028-02: memory runs out first.
-                6 machines are enough until 2026-04: memory runs out first.
+        let expected = """
+            Buy 3 machines today: 8 cores, 256 GB memory, 2 TB disk.
+            Make 5 shards, with 3 replicas in 3 cities.
+            The largest debtor has 20% of the payments, and cannot be split.
+            This is enough until 2026-01: CPU runs out first.
+            In 2028 you need 18 machines of this size.
+            The measured cluster takes 600,000 TPS within p99 20 ms.
 
-                warning: to survive a city and one more machine takes 5 replicas in 5 cities,
-                    or 7 in 4
-                warning: only 6 were measured: measure more machines before you buy 21
+            warning: to survive a city and one more machine takes 5 replicas in 5 cities,
+                or 7 in 4
 
-                Measured
-                                       TPS  within p99 20 ms
-                all nodes          600,000  590,000 to 610,000
-                one node down      500,000  outage 0.48 s, 40,000 late payments
-                one city down      400,000  outage 0.60 s, 92,000 late payments
-                after an overload        -  within the SLO again after 1.8 s
+            Derived: the machines of each size, and when more do not help
+            cores  memory  disk  shards  today  $/hour  2028  limit
+                8  16 GB   2 TB       5      -       -     -  now: memory
+                8  64 GB   2 TB       9      6    2.40     -  2027-08: memory
+                8  256 GB  2 TB       5      3    4.80    18  2028-05: CPU
 
-                Derived
-                downtime of a shard  0.54 s a year
+            Derived: what must fit one machine, with headroom
+                                           usable cores  memory  disk    restart
+            a machine has                          2.00  256 GB  2 TB    -
+            the fullest one needs today            1.93  104 GB  866 GB  23.0 min
+            the largest shard needs today          0.39  21 GB   174 GB  4.6 min
+            and in 2028                            1.54  84 GB   693 GB  18.4 min
 
-                Derived: the peak for low, middle and high growth; machines for the middle one
-                year      low   middle       high  TPS  memory  disk  average  $/million
-                2026  135,000  135,000    135,000    3       6     3   10,000      0.067
-                2027  203,000  270,000    405,000    6      12     3   20,000      0.067
-                2028  304,000  540,000  1,220,000   12      21     3   40,000      0.058
+            Derived: the peak for low, middle and high growth; machines for the middle one
+            year      low   middle       high  machines  average  $/million
+            2026  135,000  135,000    135,000         3   10,000      0.133
+            2027  203,000  270,000    405,000         9   20,000      0.200
+            2028  304,000  540,000  1,220,000        18   40,000      0.200
 
-                Derived: what runs out first with 21 machines
-                                            low      middle   high     what helps
-                memory                      2029-08  2028-02  2027-05  more machines
-                the largest debtor's shard  2030-03  2028-06  2027-07  faster CPUs
-                throughput                  2030-11  2028-11  2027-10  more machines
-                disk                        2034-07  2031-01  2029-03  more machines
+            Derived: what runs out first with 3 machines
+                              low      middle   high     what helps
+            CPU               2026-02  2026-01  2026-01  more machines
+            disk              2028-01  2027-03  2026-10  more machines
+            memory            2028-03  2027-04  2026-10  more machines
+            the leader's CPU  2030-01  2028-05  2027-07  faster cores
 
-                Derived: the fullest machine in 2028
-                largest debtor  108,000 TPS, its shard takes 150,000
-                memory          47 GB of 64 GB
-                disk            395 GB of 4 TB
-                restart         13.2 min
+            Measured
+                                   TPS  within p99 20 ms
+            all nodes          600,000  590,000 to 610,000
+            one node down      500,000  outage 0.48 s, 40,000 late payments
+            one city down      400,000  outage 0.60 s, 92,000 late payments
+            after an overload        -  within the SLO again after 1.8 s
 
-                Assumed
-                --peak       90,000 TPS on a usual day
-                --events     1.5 times as many on the busiest day
-                --average    10,000 TPS
-                --growth     50%, 100%, 200% a year
-                --survive    the loss of a city
-                --machine    measured cores, 64 GB memory, 4 TB disk, $0.40 an hour
-                --faults     1 a year of each machine, 0.1 of each city
-                --retain     2 closed days, and 2 open ones
-                utilisation  70% of capacity, 80% of memory and disk
-                scaling      linear with machines and cores
+            Derived: what failures and payments cost
+            downtime of a shard  0.54 s a year
 
-                """)
+            Assumed
+            --peak       90,000 TPS on a usual day
+            --events     1.5 times as many on the busiest day
+            --average    10,000 TPS
+            --growth     50%, 100%, 200% a year
+            --survive    the loss of a city
+            --faults     1 a year of each machine, 0.1 of each city
+            --retain     2 closed days, and 2 open ones
+            --mix        clearing; the banks' own time comes on top
+            a payment    24 bytes of memory, 200 of disk
+            utilisation  70% of capacity, 80% of memory and disk
+            scaling      linear with machines, and with cores up to 2
+
+            """
+        #expect(Forecast(PlanSample.record(), PlanSample.requirements).text == expected)
     }
 
-    @Test func enoughOrNot() {
-        #expect(Self.answer().code == 0)
-        // 600,000 a second at the peak, and two cities take 280,000.
-        let small = Self.answer({ _ in }, { $0.peak = 400_000 })
-        #expect(small.code == 1)
-        #expect(
-            Self.joined(small.text).contains(
-                "6 machines are not enough today, because of throughput."))
-        let tiny = Self.answer({ $0.searches[0].found.verdict = .never })
-        #expect(tiny.code == 1 && tiny.text.hasPrefix("Not even 610,000 TPS meet p99 20 ms."))
+    private static func summary(
+        _ change: (inout PlanRecord) -> Void = { _ in }, _ ask: (inout PlanRequirements) -> Void = { _ in }
+    ) -> Forecast.Summary {
+        var requirements = PlanSample.requirements
+        ask(&requirements)
+        return Forecast(PlanSample.record(change), requirements).summary
     }
 
-    @Test func noPurchaseLiftsTheseLimits() {
-        let both = Self.answer({ _ in }, { $0.survive = .both })
-        #expect(both.code == 1)
-        #expect(both.text.contains("5 replicas in 5") && both.text.contains("or 7 in 4"))
-        let large = Self.answer({ $0.debtor?.share = 0.5 }, { $0.peak = 300_000 })
-        #expect(large.code == 1 && large.text.contains("the largest debtor's"))
+    @Test func theSizeThatLastsLongestWinsAndThenTheCheapest() {
+        func choice(_ machines: (memoryBytes: Double, price: Double?)...) -> Double? {
+            Self.summary({ _ in }, { $0.machines = machines.map(PlanSample.machine) }).buy?.machine.memoryBytes
+        }
+        #expect(choice((64e9, 0.1), (96e9, 0.6), (256e9, 1.6)) == 96e9)
+        #expect(choice((64e9, 0.1), (96e9, 1.6), (256e9, 1.6)) == 256e9)
+        #expect(choice((96e9, 0.1), (256e9, nil)) == 256e9, "without prices, the fewest machines")
     }
 
-    @Test func noiseGivesARangeInsteadOfANumber() {
-        let moved = Self.answer({ $0.references = [1_000_000, 1_200_000] })
-        #expect(moved.code == 2 && moved.text.contains("492,000 to 732,000") && !moved.text.contains("600,000"))
-        let noisy = Self.answer({ $0.searches[2].found.verdict = .noisy })
-        #expect(noisy.code == 2 && noisy.text.hasPrefix("After the loss of a city, the capacity"))
-        #expect(Self.answer({ $0.searches = [] }).code == 2)
-        // Nobody knows whether something else used the machine.
-        #expect(Self.answer({ $0.references = [1_000_000] }).code == 2)
-        #expect(Self.answer({ _ in }, { $0.milliseconds = 10 }).code == 2)
+    /// The largest debtor has a fifth of four days' payments: 73 GB.
+    @Test func noNumberOfMachinesHoldsAShardThatIsTooLarge() {
+        let large = Self.summary({ _ in }, { ($0.average, $0.machines) = (44_000, [PlanSample.machine(64e9, 0.4)]) })
+        #expect(large.verdict == .failed && large.sizes[0].machines == [])
+        #expect(large.conclusion[0] == "Buy 18 machines today: 8 cores, 92 GB memory, 2 TB disk.")
+        #expect(large.conclusion[1].hasPrefix("No size of --machine is enough today."))
+        // Its leader gets 300,000 TPS, and may be planned for 140,000.
+        let busy = Self.summary({ _ in }, { $0.peak = 1_000_000 })
+        #expect(busy.verdict == .failed && busy.buy?.machine.speed == 2.2, "\(busy)")
     }
 
-    @Test func aShortRunSaysWhatItLacks() {
-        let short = Self.answer({ record in
+    @Test func aRangeCountsWithItsLowEnd() {
+        let ask: (inout PlanRequirements) -> Void = { ($0.peak, $0.survive) = (250_000, .nothing) }
+        let moved = Self.summary({ $0.references = [1_000_000, 1_180_000] }, ask)
+        #expect(moved.verdict == .unknown)
+        let remark = "takes 500,000 to 720,000 TPS within p99 20 ms. The forecast uses the low end."
+        #expect(moved.conclusion.contains { $0.contains(remark) }, "\(moved)")
+        let low = Self.summary({ ($0.searches[0].found.rate, $0.shardRate) = (500_000, 200_000 / 1.18) }, ask)
+        #expect(low.verdict == .valid && moved.conclusion.prefix(5) == low.conclusion.prefix(5))
+        #expect(moved.conclusion.prefix(5) != Self.summary({ _ in }, ask).conclusion.prefix(5))
+    }
+
+    @Test func everyMeasurementHasAForecast() {
+        func check(
+            _ code: Int32, _ says: String, _ change: (inout PlanRecord) -> Void = { _ in },
+            ask: (inout PlanRequirements) -> Void = { _ in }
+        ) {
+            let answer = Self.answer(change, ask)
+            #expect(answer.code == code && answer.text.hasPrefix("Buy "), "\(says): \(answer.code)")
+            #expect(Self.joined(answer.text).contains(says), "\(answer.text)")
+        }
+        func found(_ verdict: RateSearch.Found.Verdict, _ range: ClosedRange<Double>) -> RateSearch.Found {
+            .init(verdict: verdict, rate: range.lowerBound, range: range)
+        }
+        let half = "assumes half of the maximum throughput, 500,000 TPS"
+        check(2, "After the loss of a city, the measured cluster takes 390,000 to") {
+            $0.searches[2].found.verdict = .noisy
+        }
+        check(2, "a larger --budget") { $0.searches[0].found = found(.unconfirmed, 500_000...650_000) }
+        check(2, "whether something else used the machine") { $0.references = [1_000_000] }
+        check(3, "or more: no trial has saturated it") { $0.searches[0].found.verdict = .atLeast }
+        check(2, half) { $0.searches = [] }
+        check(2, half) { $0.searches[0].found = found(.atLeast, 0...0) }
+        check(2, half) { $0.searches[0].found = found(.noisy, 0...600_000) }
+        check(1, half) { $0.searches[0].found = found(.never, 0...0) }
+        check(1, "After the loss of a city, no rate meets p99 20 ms") { $0.searches[2].found = found(.never, 0...0) }
+        check(1, "did not recover") { $0.overload = .init(rate: 1, recoveryTime: nil, recoveryRate: 0) }
+        check(0, "recovers only at 90,000 TPS") {
+            $0.overload = .init(rate: 1, recoveryTime: nil, recoveryRate: 90_000)
+        }
+        check(2, "for the SLO that was measured: p99 20 ms", ask: { $0.milliseconds = 10 })
+        check(2, "with 5 replicas in 5 cities", ask: { $0.survive = .both })
+        check(0, "assumed: the loss of a city, an overload, the largest shard alone, memory and disk") { record in
             record.searches = [PlanSample.search(.nothing, 6, 600_000, .unconfirmed)]
-            (record.overload, record.debtor, record.memoryBytesPerPayment) = (nil, nil, nil)
-        })
-        #expect(
-            Self.joined(short.text).contains(
-                "Not measured: the loss of a city, an overload, the largest debtor's shard, memory and disk"))
-        let cut = Self.answer({ record in
-            record.searches[0].found = .init(verdict: .unconfirmed, rate: 500_000, range: 500_000...650_000)
-        })
-        #expect(cut.code == 2 && cut.text.hasPrefix("The capacity is 500,000 to 650,000 TPS"))
-        #expect(cut.text.contains("--budget") && !cut.text.contains("quiet"))
+            (record.overload, record.shardRate, record.memoryBytesPerPayment) = (nil, nil, nil)
+        }
     }
 
-    @Test func memoryCountsOnlyIfSomebodyHasSaidIt() {
-        let text = Self.answer({ _ in }, { $0.machine.memoryBytes = nil }).text
-        #expect(text.contains("memory and disk count only if --machine gives"))
+    @Test func rejectedRefundsAreNoCapacity() {
+        var trial = PlanSample.trial(.nothing, 600_000)
+        trial.unserved = 0.03
+        // Three machines are enough for 140,000 TPS.
+        let ask: (inout PlanRequirements) -> Void = { ($0.peak, $0.events, $0.average) = (138_000, 1, 100) }
+        #expect(Self.summary({ _ in }, ask).sizes[2].machines.first == 3)
+        let full = Self.summary({ $0.trials = [trial] }, ask)
+        #expect(full.sizes[2].machines.first == 6 && full.verdict == .valid)
+        #expect(full.warnings.contains { $0.contains("rejected up to 3% of the payments") })
     }
 
     /// The measured nodes had so many cores each.
-    @Test(arguments: [(0.25, "0.5"), (0.8, "1"), (2, "2")])
+    @Test(arguments: [(0.25, "1"), (2, "2"), (10, "4")])
     func coresThatNobodyHasMeasured(measured: Double, counted: String) {
-        let text = Self.answer({ $0.share = measured }, { $0.machine.cores = 8 }).text
-        #expect(text.contains("only \(counted) of 8 cores count"), "\(text)")
-        // On a faster machine, the shard of the largest debtor is faster too.
-        #expect(Self.joined(text).contains("its shard takes 150,000") == (measured == 2), "\(text)")
-    }
-
-    @Test func aLowerBoundSaysSo() {
-        let bound = Self.answer({ $0.searches[0].found.verdict = .atLeast })
-        #expect(bound.code == 3 && bound.text.contains("no trial has saturated the cluster"))
-        // A faster cluster would not have more memory.
-        #expect(Self.answer({ $0.searches[0].found.verdict = .atLeast }, { $0.machine.memoryBytes = 1e9 }).code == 1)
-    }
-
-    @Test func withoutAPeakThereIsNoForecast() {
-        let rate = Self.answer({ _ in }, { $0.peak = nil })
-        #expect(rate.code == 0 && !rate.text.contains("assumed"))
-        #expect(rate.text.hasPrefix("The capacity is 600,000 TPS within p99 20 ms."))
-    }
-
-    @Test("the forecast counts with the rate from which the cluster recovers")
-    func overload() {
-        let weak = Self.answer({ record in
-            record.overload?.recoveryTime = nil
-            record.overload?.recoveryRate = 90_000
-        })
-        #expect(weak.code == 1 && weak.text.contains("recovers only at 90,000 TPS"))
+        #expect(Self.answer({ $0.share = measured }).text.contains("with cores up to \(counted)\n"))
     }
 
     @Test func whatAPaymentCosts() {

@@ -19,11 +19,11 @@ struct PlanPageTests {
     @Test func thePageShowsAllParts() {
         let html = PlanPage.html(Self.record(), PlanSample.requirements)
         #expect(PageTags.problems(ofReport: html) == [])
-        #expect(html.contains("<h1>21 machines are enough until 2028-02"))
+        #expect(html.contains("<h1>Buy 3 machines today: 8 cores, 256 GB memory"))
         // Three charts of latency, with dots in two colours, and the forecast.
         #expect(html.split(separator: "<h3>").count == 5)
         #expect(html.contains("path class='dot'") && html.contains("path class='dot orange'"))
-        #expect(html.contains("SLO: p99 20 ms") && html.contains("middle: 2028-02"))
+        #expect(html.contains("SLO: p99 20 ms") && html.contains("middle: 2026-01"))
         for part in ["Measured", "Derived: what runs out first", "Assumed", "All trials", "Conditions"] {
             #expect(html.contains("<h2>\(part)"), "\(part)")
         }

@@ -12,11 +12,15 @@ enum PlanSample {
         requirements.growth.middle = 1
         requirements.growth.high = 2
         requirements.years = 2
-        requirements.machine.memoryBytes = 64e9
-        requirements.machine.diskBytes = 4e12
-        requirements.machine.price = 0.4
+        requirements.machines = [machine(16e9, 0.2), machine(64e9, 0.4), machine(256e9, 1.6)]
         return requirements
     }()
+
+    static func machine(_ memoryBytes: Double, _ price: Double?) -> PlanRequirements.Machine {
+        var machine = PlanRequirements.Machine()
+        (machine.memoryBytes, machine.price) = (memoryBytes, price)
+        return machine
+    }
 
     static func record(_ change: (inout PlanRecord) -> Void = { _ in }) -> PlanRecord {
         var record = PlanRecord(
@@ -30,7 +34,7 @@ enum PlanSample {
             .init(loss: .city, rate: 420_000, seconds: 0.6, latePayments: 92_000),
         ]
         record.overload = PlanRecord.Overload(rate: 780_000, recoveryTime: 1.8, recoveryRate: 540_000)
-        record.debtor = PlanRecord.Debtor(share: 0.2, shardRate: 150_000)
+        (record.debtors, record.shardRate) = ([0.2], 200_000)
         record.memoryBytesPerPayment = 24
         record.diskBytesPerPayment = 200
         record.restartMicrosPerPayment = 0.4

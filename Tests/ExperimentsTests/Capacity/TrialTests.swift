@@ -67,6 +67,30 @@ struct TrialTests {
         #expect(trial.shareWithinSLO == 0.9, "the wait for the last replies does not count")
     }
 
+    @Test func rejectionsNeitherSpoilNorFlatterATrial() {
+        func trial(_ rejected: [String: UInt64]) -> Trial {
+            var run = Self.run(seconds: 10)
+            (run.load.seconds, run.load.sent, run.load.decidedInTime) = (10, 100_000, 100_000)
+            run.load.rejected = rejected.merging(["accountInsufficientFunds": 4_000, "creditorUnknown": 900]) { $1 }
+            return Trial(run, loss: .nothing, ServiceLevelObjective())
+        }
+        let (usual, full) = (trial([:]), trial(["notRefundable": 3_000]))
+        #expect(usual.verdict(ServiceLevelObjective()) == .valid && usual.unserved == 0)
+        #expect(full.verdict(ServiceLevelObjective()) == .valid && full.unserved == 0.03)
+        for reason in ["debtorTimeout", "debtorOffline"] {
+            #expect(trial([reason: 20]).text(ServiceLevelObjective()) == "failed: 0.02% refused or timed out")
+        }
+    }
+
+    @Test func aClusterWhoseBanksAreOfflineHasNotRecovered() {
+        var run = Self.run(seconds: 30)
+        for number in run.tenths.indices {
+            (run.tenths[number].accepted, run.tenths[number].rejected) = number < 200 ? (700, 300) : (920, 80)
+        }
+        let overload = OverloadTest(capacity: 10_000, ServiceLevelObjective()).result(run)
+        #expect(overload == .init(rate: 13_000, recoveryTime: nil, recoveryRate: 8_000))
+    }
+
     @Test func anOutageIsThatOfTheSlowestShard() {
         var run = Self.run(seconds: 8) { $0 < 5 || (50..<53).contains($0) }
         run.faults = [.init(number: 1, kind: .powerOff, text: "", mechanism: "", nodes: [1], begin: 5)]
