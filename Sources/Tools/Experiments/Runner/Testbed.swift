@@ -58,8 +58,10 @@ package struct Testbed: Sendable {
                     try await owner.value
                     throw CancellationError()
                 }
-                let times = try await supervisor.up(caps: .ample)
-                try await supervisor.awaitHealth()
+                // A node with a part of a core starts slowly, above all beside other programs.
+                let timeout = Duration.seconds(cpus == nil ? 30 : 120)
+                let times = try await supervisor.up(caps: .ample, timeout: timeout)
+                try await supervisor.awaitHealth(timeout: timeout)
                 return Testbed(
                     supervisor: supervisor, topology: try workspace.topology(), startTimes: times, owner: owner)
             }
