@@ -46,7 +46,7 @@ def resize(browser, width, height):
 
 def wait(browser, what, condition, seconds=10):
     """Awaits a result that counts as true, and returns it. The page may replace an element at any time."""
-    waiting = WebDriverWait(browser, seconds, 0.05, ignored_exceptions=[StaleElementReferenceException])
+    waiting = WebDriverWait(browser, seconds, 0.2, ignored_exceptions=[StaleElementReferenceException])
     return waiting.until(lambda _: condition(), f"not within {seconds} s: {what}")
 
 
@@ -56,8 +56,11 @@ def find(browser, selector):
 
 def see(browser, selector, words="", seconds=10):
     """Awaits that people see an element with these words."""
+    script = """return [...document.querySelectorAll(arguments[0])].filter(one => one.checkVisibility())
+        .map(one => one.innerText ?? one.textContent)"""
+
     def is_seen():
-        return any(element.text and words in element.text for element in find(browser, selector))
+        return any(text and words.lower() in text.lower() for text in browser.execute_script(script, selector))
     wait(browser, f"'{words}' in {selector}", is_seen, seconds)
 
 
@@ -239,7 +242,10 @@ def take_picture(browser, address, width, file):
     browser.execute_script("document.body.style.fontFamily = 'Inter'")
     wait_until(25)
     settle(browser)
-    stop_bank(browser, browser.execute_script("return document.querySelectorAll('[data-bank]')[3].dataset.bank"))
+    # This bank is too small to have a row, and so a button, before it is offline.
+    browser.execute_script("""fetch('/faults', {method: 'POST', body: '{"bank": "25"}',
+        headers: {'X-Suanpan-Token': location.hash.slice(1), 'Content-Type': 'application/json'}})""")
+    see(browser, '#banks [data-key="25"]', "offline", 30)
     wait_until(40)
     kill_leader(browser)
     see(browser, "#events", "is elected to lead")
