@@ -98,8 +98,8 @@ private struct ExampleShell {
         // A measurement on a busy machine may be inconclusive.
         let isMeasurement = command.contains(/^suanpan (load|bench|plan|chaos|demo)/)
         var codes: [Int32] = sign != nil ? [0, 130] : isMeasurement ? [0, 3] : [0]
-        // A short plan may be too noisy for one number.
-        if command.hasPrefix("suanpan plan") { codes.append(2) }
+        // A short plan may find only a range, or a rate for which no machine is enough. It still has a forecast.
+        if command.hasPrefix("suanpan plan"), outcome.out.hasPrefix("Buy ") { codes += [1, 2] }
         #expect(codes.contains(outcome.code), "'\(command)' ended with \(outcome.code)\n\(outcome.out)\(outcome.error)")
         return outcome
     }

@@ -49,6 +49,7 @@ package struct Forecast: Sendable {
         var shape = record.cluster
         (shape.replicas, shape.cities) = (basis.replicas, basis.cities)
         let (years, limit) = (best.machines.count, purchase.fleet.limits(best)[0])
+        let lacking = (limit.resource == .leader ? .cpu : limit.resource).name
         let texts = [
             "Buy \(purchase.today.counted("machine")) today: \(best.machine.text).",
             purchase.hasFittingSize ? nil : "No size of --machine is enough today. This is the nearest one that is.",
@@ -60,7 +61,9 @@ package struct Forecast: Sendable {
                 ?? "This is enough for 50 years.",
             years > requirements.years
                 ? "In \(year(years - 1)) you need \(best.machines[years - 1].counted("machine")) of this size."
-                : "In \(year(years)) no number of these machines is enough, because of \(limit.resource.name).",
+                : month(of: limit.growth).map {
+                    "After \($0), the largest shard outgrows the \(lacking) of this size."
+                },
         ]
         return texts.compactMap { $0 }
     }
