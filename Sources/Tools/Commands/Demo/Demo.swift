@@ -107,7 +107,6 @@ struct Demo: Sendable {
             display.update { $0.mark("back", at: Int(fault.caughtUp ?? 0)) }
             display.begin(.failover, "node \(fault.nodes[0]) is in sync again; \(DemoFindings.failoverTime(fault))")
         case .missed(let fault): throw LaunchError.failed("no node was killed: \(fault.failure ?? "")")
-        default: break
         }
     }
 }

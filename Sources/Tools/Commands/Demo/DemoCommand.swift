@@ -25,7 +25,7 @@ struct DemoCommand: AsyncParsableCommand {
         in: DurationOption(seconds: 3)...DurationOption(argument: "1h")!,
         help: "How long the peak lasts. The normal load grows and shrinks with it.")
     var duration = DurationOption(seconds: Int(DemoPlan.usual.seconds))
-    @Flag(help: "Keep the stopped cluster: about 2 GB. After a failure it always stays.") var keep = false
+    @Flag(help: "Keep the stopped cluster: 2 to 3 GB. After a failure it always stays.") var keep = false
     @OptionGroup var page: ConsoleOptions
 
     func run() async throws {

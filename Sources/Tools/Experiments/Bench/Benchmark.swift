@@ -64,7 +64,7 @@ package struct Benchmark: Sendable {
         experiment.configure = { $0.journalKept = scenario.load.expectedPayments }
         experiment.progress = { progress in
             if case .second = progress, !isVerbose { return }
-            if let text = progress.text { log("    \(text)") }
+            log("    \(progress.text)")
         }
         if isVerbose { log("    \(LoadInterval.heading)") }
         var run = try await experiment.run()

@@ -50,7 +50,7 @@ package struct ChaosRun: Sendable {
             : try await Testbed.start(for: scenario, in: own) { log("    \($0)") }
         var experiment = Experiment(scenario, on: testbed)
         experiment.journal = journal
-        experiment.progress = { $0.text.map(log) }
+        experiment.progress = { log($0.text) }
         do {
             log(LoadInterval.heading)
             var record = try await experiment.run()

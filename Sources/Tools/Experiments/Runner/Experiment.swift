@@ -12,8 +12,6 @@ package struct Experiment: Sendable {
     package enum Progress: Sendable {
         /// The figures of a second that is over, and the newest status.
         case second(LoadInterval, ClusterStatus)
-        /// The fault names its nodes now.
-        case willBegin(Fault)
         case began(RunRecord.Fault)
         case ended(RunRecord.Fault)
         /// What the fault has broken works again.
@@ -21,13 +19,12 @@ package struct Experiment: Sendable {
         case missed(RunRecord.Fault)
 
         /// For people, below `LoadInterval.heading`.
-        package var text: String? {
+        package var text: String {
             func line(_ fault: RunRecord.Fault, at time: Double?, _ text: String) -> String {
                 "    \(Int(time ?? fault.begin)) s: fault \(fault.number) \(text)"
             }
             return switch self {
             case .second(let second, _): second.text
-            case .willBegin: nil
             case .began(let fault): line(fault, at: fault.begin, "begins: \(fault.text)")
             case .ended(let fault): line(fault, at: fault.end, "ends")
             case .over(let fault): line(fault, at: fault.caughtUp, "is over: everything has caught up")

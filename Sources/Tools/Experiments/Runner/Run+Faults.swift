@@ -24,7 +24,6 @@ extension Run {
         // What a process has used is lost when it ends.
         let nodes = fixed.fault.fixedNodes(of: status.nodes.map(\.id))
         await meter.read(children.filter { $0.node.map { nodes.contains($0.rawValue) } ?? true })
-        try await experiment.progress(.willBegin(fixed.fault))
         let active: ActiveFault
         do {
             active = try await supervisor.inject(fixed.fault, endsWithCaller: true)

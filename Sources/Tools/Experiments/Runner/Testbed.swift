@@ -13,8 +13,6 @@ package struct Testbed: Sendable {
 
     package let supervisor: SupervisorClient
     package let topology: ClusterTopology
-    /// `nil` if the cluster ran already.
-    package let startTimes: SupervisorClient.StartTimes?
     /// Runs the supervisor until it is cancelled. `nil` if the cluster ran already.
     private let owner: Task<Void, any Error>?
 
@@ -60,10 +58,9 @@ package struct Testbed: Sendable {
                 }
                 // A node with a part of a core starts slowly, above all beside other programs.
                 let timeout = Duration.seconds(cpus == nil ? 30 : 120)
-                let times = try await supervisor.up(caps: .ample, timeout: timeout)
+                try await supervisor.up(caps: .ample, timeout: timeout)
                 try await supervisor.awaitHealth(timeout: timeout)
-                return Testbed(
-                    supervisor: supervisor, topology: try workspace.topology(), startTimes: times, owner: owner)
+                return Testbed(supervisor: supervisor, topology: try workspace.topology(), owner: owner)
             }
         } catch {
             owner.cancel()
@@ -86,7 +83,7 @@ package struct Testbed: Sendable {
         }
         for fault in try await supervisor.heal() { log("ended, because it was left behind: \(fault.text)") }
         try await cancelWhenGracefulShutdown { try await supervisor.awaitHealth() }
-        return Testbed(supervisor: supervisor, topology: try workspace.topology(), startTimes: nil, owner: nil)
+        return Testbed(supervisor: supervisor, topology: try workspace.topology(), owner: nil)
     }
 
     /// Stops and removes the testbed of an earlier run. Throws an error if the workspace has any other cluster.
@@ -114,7 +111,7 @@ package struct Testbed: Sendable {
     package func restart() async throws -> Double {
         try await supervisor.stopAll()
         // This time is measured, so the usual limit does not apply.
-        return try await supervisor.up(timeout: .seconds(600)).leaders / .seconds(1)
+        return try await supervisor.up(timeout: .seconds(600)) / .seconds(1)
     }
 
     // MARK: - End

@@ -3,26 +3,18 @@ import Wire
 
 /// Starts a cluster, and waits for it.
 extension SupervisorClient {
-    package struct StartTimes: Sendable {
-        /// Until every shard had a leader.
-        package var leaders: Duration
-        /// What the import of the generated participants took after that.
-        package var directory: Duration
-    }
-
     /// Starts what does not run, and waits until the cluster can clear payments. A new cluster imports its generated
-    /// participants, with these net debit caps.
+    /// participants, with these net debit caps. Returns the time until every shard had a leader.
     @discardableResult
-    package func up(caps: Population.Caps = .realistic, timeout: Duration = .seconds(30)) async throws -> StartTimes {
+    package func up(caps: Population.Caps = .realistic, timeout: Duration = .seconds(30)) async throws -> Duration {
         let began = ContinuousClock.now
         try await startAll()
         try await awaitLeaders(timeout: timeout)
         let led = ContinuousClock.now
         try await importParticipants(caps: caps, timeout: timeout)
-        let times = StartTimes(leaders: led - began, directory: .now - led)
         try await awaitBanks()
         try await awaitGateways()
-        return times
+        return led - began
     }
 
     /// Waits until the gateways and the card link are ready. If one is not, only says so: nodes work without it.
