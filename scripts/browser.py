@@ -156,7 +156,7 @@ def test_payments(browser):
     payment = browser.find_element(By.ID, "payment-id").get_attribute("value")
     # The simulated bank declines a few payments.
     outcome = text(browser, "#trace .lead").split()[1]
-    assert outcome in suanpan("payment", payment), f"the page says that {payment} is {outcome}, but the cluster does not"
+    assert outcome in suanpan("payment", payment), f"only the page says that {payment} is {outcome}"
     click(browser, "#traced [type=reset]")
     see(browser, f'#payments [data-key="{payment}"]', "Morewick Bank")
     enter(browser, f'[data-trace="{payment}"]')
