@@ -9,6 +9,7 @@ cd "$(dirname "$0")/.."
 scripts/build.sh
 runs=.build/chaos
 rm -rf "$runs"
+mkdir -p "$runs"
 failed=()
 
 # Usage: run NAME ARGUMENTS... Returns the verdict as the exit code of `suanpan chaos run`.
@@ -19,15 +20,15 @@ run() {
 
 for name in leader-killed-under-load asymmetric-partition city-power-loss-at-peak gateways-killed; do
     code=0
-    run "$name" "$name" || code=$?
-    # 3 = the machine was too busy to measure times. Everything else was checked.
-    [ $code -eq 0 ] || [ $code -eq 3 ] || failed+=("$name")
+    run "$name" "$name" --junit "$runs/$name.xml" || code=$?
+    # 3 = the machine was too busy to measure times, or a fault was idle. Only an idle fault is a skipped test.
+    [[ $code = [03] ]] && ! grep -q '<skipped' "$runs/$name.xml" || failed+=("$name")
 done
 
 commit=$(git rev-parse --short=7 HEAD 2>/dev/null || echo 1)
 code=0
-# With --count, a drawn fault that affects no payments is named, and fails nothing.
-run "seed-$commit" --count 1 --seed "$((16#$commit))" --duration 20s --rate 10000 || code=$?
+# A drawn fault that affects no payments is named, and fails nothing.
+run "seed-$commit" --seed "$((16#$commit))" --duration 20s || code=$?
 [ $code -eq 0 ] || [ $code -eq 3 ] || failed+=("seed-$commit")
 
 [ ${#failed[@]} -eq 0 ] || { echo "chaos: not valid: ${failed[*]}. See $runs" >&2; exit 1; }

@@ -7,7 +7,7 @@ private final class Chaos {
         version: 1
         name: short
         cluster: {nodes: 3, shards: 4}
-        load: {rate: 2000, steady: 2s}
+        load: {rate: 500, steady: 2s}
         faults:
           - {at: 2s, kill: leader:busiest, for: 1s}
           - {after: 1, pause: leader:busiest, for: 1s}
@@ -52,6 +52,9 @@ extension TimedProcesses {
         let faults = try #require(again.json["faults"] as? [[String: Any]], "\(again)")
         #expect(faults.map { $0["effective"] as? Bool } == [true, true], "\(again)")
         #expect(again.json["lost"] as? Int == 0 && again.json["duplicated"] as? Int == 0, "\(again)")
+        // By default, every part of the main path happens and is checked.
+        let counts = (again.json["mainPath"] as? [String: Any])?["counts"] as? [String: Int]
+        #expect(counts?.values.count { $0 > 0 } == 6 && !outcome.out.contains("unchecked"), "\(again)")
     }
 }
 
@@ -75,6 +78,7 @@ extension RealProcesses {
         try eventually("all processes have ended", seconds: 60) { chaos.place.processes.isEmpty }
     }
 
+    /// While the central bank is down, somebody adds a minor unit to an account there. Nothing else may be wrong.
     @Test func aBankAndTheCentralBankFail() throws {
         let place = try LocalCluster()
         defer { place.end() }
@@ -82,9 +86,7 @@ extension RealProcesses {
             version: 1
             name: outside
             cluster: {nodes: 3, shards: 2}
-            load: {rate: 500, authorise: always, steady: 2s}
-            banks: instant
-            subscribers: {bureaus: 2}
+            load: {rate: 500, steady: 2s}
             windows: 1s
             faults:
               - {at: 2s, bank: 17, for: 2s}
@@ -92,8 +94,17 @@ extension RealProcesses {
 
             """
         let arguments = ["chaos", "run", try place.file("s.yaml", scenario), "--out", "\(place.root)/run", "--json"]
-        let outcome = try place.launch([LocalCluster.binary()] + arguments).wait(seconds: 180)
-        #expect(Load.ends.contains(outcome.code), "\(outcome)")
+        let child = try place.launch([LocalCluster.binary()] + arguments)
+        try eventually("the bank is back", seconds: 120) { child.error.contains("fault 1 ends") }
+        let books = "\(place.root)/run/cluster/central-bank.json"
+        let text = try String(contentsOfFile: books, encoding: .utf8)
+        try text.replacing(/("money" ?: ?)(\d+)/, maxReplacements: 1) { "\($0.1)\(Int($0.2)! + 1)" }
+            .write(toFile: books, atomically: true, encoding: .utf8)
+        let outcome = try child.wait(seconds: 180)
+        let errors = (outcome.json["mainPath"] as? [String: Any])?["errors"] as? [String: String]
+        #expect(outcome.code == 1 && errors?.count == 1, "\(outcome)")
+        #expect(errors?["settlement"]?.contains("at the central bank, but") == true, "\(outcome)")
+        #expect(outcome.json["lost"] as? Int == 0 && outcome.json["duplicated"] as? Int == 0, "\(outcome)")
         let faults = try #require(outcome.json["faults"] as? [[String: Any]], "\(outcome)")
         #expect(faults.map { $0["effective"] as? Bool } == [true, true], "\(outcome)")
         #expect(outcome.error.contains("fault 1 is over") && outcome.error.contains("fault 2 is over"), "\(outcome)")

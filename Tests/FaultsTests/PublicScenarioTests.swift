@@ -25,13 +25,13 @@ struct PublicScenarioTests {
         }
     }
 
-    /// Two cores sustain three to six nodes and 20,000 payments per second.
+    /// Two cores sustain three to six nodes and 10,000 payments per second that banks authorise, and have room for failovers.
     @Test func allScenariosFitASmallMachine() throws {
         for (file, text) in try scenarios() {
             let scenario = try ScenarioFile.read(text, file: file)
             let cluster = try #require(scenario.cluster, "\(file)")
             #expect((3...6).contains(cluster.nodes), "\(file)")
-            #expect(scenario.load.rate ?? .max <= 20_000, "\(file)")
+            #expect(scenario.load.rate ?? .max <= 10_000, "\(file)")
             #expect(scenario.plannedEnd <= 30, "\(file)")
         }
     }

@@ -97,7 +97,7 @@ struct ScenarioFileTests {
               - {at: 5s, bank: 17, for: 1s}
               - {at: 5s, centralBank: down, for: 3s}
             """)
-        var load = Scenario.Load()
+        var load = Scenario.mainPath.load
         (load.rate, load.from, load.warmUp, load.seconds, load.payments) = (nil, 100, 2, 20, 5_000)
         (load.credits, load.authorise, load.batch, load.connections) = ("across", "always", 64, 32)
         (load.inFlight, load.perConnection, load.perShard, load.seed) = (2_048, 1, 4, 9)
@@ -106,6 +106,18 @@ struct ScenarioFileTests {
         #expect(scenario.steps.map(\.fault) == [.bank(ParticipantID(17)), .centralBank])
         #expect(try read(scenario.yaml) == scenario)
         #expect(try read("version: 1\nname: a\nload: {mix: clearing, for: 1s}\n").banks == .usual)
+    }
+
+    @Test func theMainPathIsTheDefault() throws {
+        let usual = try read("version: 1\nname: a\ncluster: {}\nfaults: []\n")
+        #expect(usual.load.mix == "clearing" && usual.load.rate == 5_000 && usual.banks == .usual)
+        #expect(usual.subscribers == .bureaus(2) && usual.windows == 2)
+        let plain = try read(
+            "version: 1\nname: a\ncluster: {}\nload: {mix: transfers, for: 1s}\nsubscribers: none\nwindows: never\n")
+        #expect(plain.banks == nil && plain.subscribers == nil && plain.windows == nil)
+        #expect(try read(plain.yaml) == plain)
+        let existing = try read("version: 1\nname: a\nfaults: []\n")
+        #expect(existing.banks == .usual && existing.subscribers == nil && existing.windows == nil)
     }
 
     @Test func gatewaysAndTheirFaults() throws {
@@ -202,8 +214,6 @@ struct ScenarioFileTests {
         ("disk: ▸{node: 3, slow: 20ms, full: true}", "has 2", "stall: 800ms"),
         ("disk: {node: 3, full: ▸false}", "not full", "true"),
         ("bank: ▸some", "bank is 'some'", "participant's id"),
-        ("bank: ▸all", "no payment waits for a bank", "authorise: always"),
-        ("centralBank: ▸down", "nobody settles", "windows: 1s"),
         ("clock: {node: 3, jump: ▸3s}", "jump is '3s'", "+3s"),
         ("clock: {node: 3, jump: ▸+3}", "jump is '+3'", "+3s"),
     ]
@@ -219,6 +229,8 @@ struct ScenarioFileTests {
         ("name: a\ncluster: ▸{nodes: 5, sites: 3x2}\nfaults: []", "6 data centres", "add nodes"),
         ("name: a\ncluster: ▸{nodes: 3, replicas: 5}\nfaults: []", "5 replicas on 3 nodes", "odd number"),
         ("name: a\nload: {mix: ▸all}\nfaults: []", "mix is 'all'", "clearing"),
+        ("name: a\nload: {mix: transfers}\nfaults: [{at: 5s, bank: ▸all}]", "no payment waits", "authorise: always"),
+        ("name: a\nwindows: never\nfaults: [{at: 5s, centralBank: ▸down}]", "nobody settles", "windows: 1s"),
         ("name: a\nwindows: ▸500ms\nfaults: []", "whole seconds", "1s"),
         ("name: a\nload: {steady: ▸0s}\nfaults: []", "steady is '0s'", "above zero"),
         ("name: a\nexpect: {▸kil: {outage: 1s}}\nfaults: []", "unknown key 'kil'", "'kill'"),

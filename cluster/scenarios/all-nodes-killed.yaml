@@ -3,7 +3,6 @@
 version: 1
 name: all-nodes-killed
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
 faults:
   - {at: 5s, kill: all, for: 1s}
   - {after: 1, wait: 3s, powerOff: all, for: 1s}

@@ -4,8 +4,6 @@
 version: 1
 name: bank-outage
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000, authorise: always}
-banks: instant
 faults:
   - {at: 5s, bank: 17, for: 8s}
 expect: {bank: {recovery: 20s}}

@@ -3,7 +3,6 @@
 version: 1
 name: central-bank-outage
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
 windows: 1s
 faults:
   - {at: 5s, centralBank: down, for: 6s}

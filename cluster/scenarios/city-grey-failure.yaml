@@ -3,7 +3,6 @@
 version: 1
 name: city-grey-failure
 cluster: {sites: 3x2, shards: 12}
-load: {rate: 10000}
 faults:
   - {at: 5s, slow: {node: site:Beijing, delay: 100ms, rate: 500KB}, for: 8s}
   - {at: 8s, reset: site:Beijing, for: 2s}

@@ -3,6 +3,5 @@
 version: 1
 name: city-partitioned
 cluster: {sites: 3x2, shards: 12}
-load: {rate: 10000}
 faults:
   - {at: 5s, partition: site:Beijing, for: 10s}

@@ -3,7 +3,6 @@
 version: 1
 name: clients-partitioned
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
 faults:
   - {at: 5s, partition: {clients: leader:busiest}, for: 4s}
   - {after: 1, wait: 2s, partition: {clients: all}, for: 2s}

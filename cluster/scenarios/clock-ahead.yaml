@@ -3,7 +3,6 @@
 version: 1
 name: clock-ahead
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
 faults:
   - {at: 5s, clock: {node: leader:busiest, jump: +3s}, for: 5s}
   - {after: 1, wait: 2s, clock: {node: leader:busiest, jump: -3s}, for: 5s}

@@ -2,7 +2,7 @@
 version: 1
 name: disk-faults
 cluster: {nodes: 3, shards: 6}
-load: {rate: 5000, steady: 3s}
+load: {steady: 3s}
 faults:
   - {at: 3s, disk: {node: leader:busiest, stall: 800ms}}
   - {after: 1, wait: 1s, disk: {node: leader:busiest, full: true}, for: 2s}

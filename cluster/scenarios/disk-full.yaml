@@ -3,6 +3,5 @@
 version: 1
 name: disk-full
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
 faults:
   - {at: 5s, disk: {node: leader:busiest, full: true}, for: 6s}

@@ -3,7 +3,6 @@
 version: 1
 name: disk-stalls
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
 faults:
   - {at: 5s, disk: {node: leader:busiest, stall: 400ms}}
   - {after: 1, wait: 2s, disk: {node: leader:busiest, stall: 800ms}}

@@ -3,7 +3,6 @@
 version: 1
 name: disk-wiped
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
 faults:
   - {at: 5s, wipe: leader:busiest, for: 1s}
   - {after: 1, wait: 2s, wipe: leader:busiest, for: 1s}

@@ -3,7 +3,6 @@
 version: 1
 name: flapping-link
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
 faults:
   - {at: 5s, partition: 1, for: 700ms}
   - {at: 6s, partition: 1, for: 500ms}

@@ -2,7 +2,7 @@
 version: 1
 name: leader-faults
 cluster: {nodes: 3, shards: 6}
-load: {rate: 5000, steady: 3s}
+load: {steady: 3s}
 faults:
   - {at: 3s, kill: leader:busiest, for: 500ms}
   - {after: 1, wait: 1s, pause: leader:busiest, for: 1500ms}

@@ -3,7 +3,7 @@
 version: 1
 name: leader-killed-under-load
 cluster: {nodes: 3, shards: 6}
-load: {rate: 20000}
+load: {rate: 10000}
 faults:
   - {at: 5s, kill: leader:busiest, for: 2s}
   - {after: 1, wait: 2s, kill: leader:busiest, for: 500ms}

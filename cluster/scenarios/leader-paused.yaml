@@ -3,7 +3,6 @@
 version: 1
 name: leader-paused
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
 faults:
   # After 150 ms the other nodes look for another leader. The pauses are shorter, a little longer, and much longer.
   - {at: 5s, pause: leader:busiest, for: 100ms}

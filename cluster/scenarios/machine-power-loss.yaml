@@ -3,7 +3,7 @@
 version: 1
 name: machine-power-loss
 cluster: {nodes: 3, shards: 6}
-load: {rate: 20000}
+load: {rate: 10000}
 faults:
   - {at: 5s, powerOff: leader:busiest, for: 2s}
   - {after: 1, wait: 2s, powerOff: leader:busiest, for: 2s}

@@ -2,7 +2,7 @@
 version: 1
 name: network-faults
 cluster: {nodes: 3, shards: 6}
-load: {rate: 5000, steady: 3s}
+load: {steady: 3s}
 faults:
   - {at: 3s, partition: {from: 1, to: [2, 3], oneWay: true}, for: 1500ms}
   - {after: 1, wait: 1s, partition: leader:busiest, for: 1500ms}

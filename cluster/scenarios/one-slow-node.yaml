@@ -2,7 +2,6 @@
 version: 1
 name: one-slow-node
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
 faults:
   - {at: 5s, disk: {node: 2, slow: 50ms}, for: 8s}
   - {at: 8s, slow: {node: 2, delay: 50ms}, for: 8s}

@@ -3,7 +3,6 @@
 version: 1
 name: overlapping-faults
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
 faults:
   - {at: 5s, partition: {from: 1, to: 2}, for: 4s}
   - {at: 6s, kill: 3, for: 100ms}

@@ -3,6 +3,5 @@
 version: 1
 name: partial-partition
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
 faults:
   - {at: 5s, partition: {from: 1, to: 3}, for: 8s}

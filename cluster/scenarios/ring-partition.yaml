@@ -3,6 +3,5 @@
 version: 1
 name: ring-partition
 cluster: {nodes: 5, shards: 5, replicas: 5}
-load: {rate: 5000}
 faults:
   - {at: 5s, partition: ring, for: 8s}

@@ -3,6 +3,6 @@
 version: 1
 name: rolling-restart-under-load
 cluster: {nodes: 3, shards: 6}
-load: {rate: 20000}
+load: {rate: 10000}
 faults:
   - {at: 5s, restart: all}

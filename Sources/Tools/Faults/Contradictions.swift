@@ -9,7 +9,7 @@ extension Scenario.Step {
     }
 
     /// The step that this one waits for; 0 = the beginning of the load.
-    private var awaited: Int {
+    var awaited: Int {
         switch begins {
         case .at: 0
         case .after(let earlier): earlier

@@ -18,13 +18,14 @@ extension Scenario {
     /// - Parameters:
     ///   - seconds: about when the last fault ends, counted from the beginning of the load.
     ///   - cluster: the scenario makes this cluster. For a cluster that exists, set `cluster` to `nil` afterwards.
-    package static func drawn(seed: UInt64, profile: Profile, seconds: Double, rate: Int, cluster: Cluster) -> Scenario
+    package static func drawn(seed: UInt64, profile: Profile, seconds: Double, rate: Int?, cluster: Cluster) -> Scenario
     {
-        var scenario = Scenario(
-            name: "seed-\(seed)-\(profile.rawValue)",
-            about: "Drawn from seed \(seed) with the profile \(profile.rawValue).")
-        scenario.cluster = cluster
-        scenario.load.rate = rate
+        var scenario = mainPath
+        scenario.name = "seed-\(seed)-\(profile.rawValue)"
+        scenario.about = "Drawn from seed \(seed) with the profile \(profile.rawValue)."
+        (scenario.seed, scenario.cluster, scenario.load.rate) = (seed, cluster, rate ?? scenario.load.rate)
+        // A run compares the books of its last 100 windows.
+        scenario.windows = max(2, Int(seconds) / 30)
         var draw = FaultDraw(seed: seed, profile: profile, cluster: cluster)
         scenario.steps = draw.steps(from: scenario.load.steady, to: seconds)
         return scenario
@@ -37,7 +38,8 @@ extension Scenario {
 ///     baseline ──── partition of node 3 ────── caught up, wait ──── pause of node 1 ──── …
 ///                      └─ kill of node 3 ─┘
 ///
-/// With the profile `all`, each fault has a victim of its own, which may be any nodes.
+/// With the profile `all`, each fault has a victim of its own, which may be any nodes. The run renames the nodes
+/// of a round so that it meets the leaders (`Scenario.aim`).
 private struct FaultDraw {
     /// How long faults last, in milliseconds. After an election timeout of 150 to 600 ms other nodes elect a leader. So
     /// some faults end before that, some meanwhile, and some later.
@@ -121,19 +123,20 @@ extension FaultDraw {
     }
 
     private mutating func round() -> [Hit] {
-        let count = number(in: 1...Self.atOnce)
+        let count = kinds.contains(.disk) || kinds.contains(.partition) ? number(in: 1...Self.atOnce) : 1
         var victim = victim(isAlone: count == 1)
         var hits: [Hit] = []
         while hits.count < count {
             // Two faults of one part would contradict each other.
             let free = kinds.filter { kind in !hits.contains { $0.fault.kind.part == kind.part } }
             if free.isEmpty { break }
-            let kind = pick(free)
-            let fault = fault(kind, victim, isAlone: count == 1)
-            // The second fault begins while the first one lasts. Either may end first.
-            let delay = hits.isEmpty ? 0 : number(in: 0...hits[0].length)
-            let range = pick(Self.lengths)
-            let length = kind == .restart ? Self.restartLength : number(in: range)
+            let fault = fault(pick(free), victim, isAlone: count == 1)
+            // The second fault must find the victim running and leading. So the first one leaves that to an election,
+            // and the second begins before the election timeout. Either may end first.
+            if hits.count + 1 < count, fault.deposesAtOnce { continue }
+            let delay = hits.isEmpty ? 0 : number(in: 30...80)
+            let range = fault.needsTime ? Self.lengths[3] : pick(Self.lengths)
+            let length = fault.kind == .restart ? Self.restartLength : number(in: range)
             hits.append(Hit(fault: fault, delay: delay, length: length))
             if profile == .all { victim = self.victim(isAlone: false) }
         }
@@ -173,7 +176,7 @@ extension FaultDraw {
             return .slow(links, Fault.Pace(delayMilliseconds: pick([5, 50, 150, 400])))
         case .clock: return .clock(target, milliseconds: pick([-60_000, -3_000, -700, 300, 3_000, 60_000]))
         case .disk:
-            let operation = number(in: 1...50)
+            let operation = number(in: 1...20)
             var faults: [Fault.DiskFault] = [.stall, .slow(milliseconds: 20), .full]
             // A failing disk ends the process, so that no other fault finds it.
             if isAlone { faults += [.failWrite(operation), .failSync(operation)] }
@@ -188,7 +191,11 @@ extension FaultDraw {
         // Nobody is left at the other end.
         if others.isEmpty { return nodes.count > 3 ? .ring : .around(.node(pick(nodes))) }
         let (target, rest) = (victim.target, Self.target(others))
-        var choices: [Fault.Links] = [.around(target), .between(target, .node(pick(others)), isOneWay: false)]
+        // The nodes of one city share no shard.
+        let home = cluster.nodes(at: cluster.places[Int(victim.nodes[0].rawValue) - 1].city)
+        let distant = others.filter { !home.contains($0) }
+        let peer = pick(distant.isEmpty ? others : distant)
+        var choices: [Fault.Links] = [.around(target), .between(target, .node(peer), isOneWay: false)]
         if kind != .reset {
             choices += [.between(target, rest, isOneWay: true), .between(rest, target, isOneWay: true)]
         }
@@ -203,4 +210,20 @@ extension FaultDraw {
     }
 
     private mutating func pick<Element>(_ list: [Element]) -> Element { list[number(in: 0...list.count - 1)] }
+}
+
+extension Fault {
+    /// Whether its nodes lose their shards without an election timeout.
+    fileprivate var deposesAtOnce: Bool {
+        if case .clock(_, let skew) = self { return skew.magnitude * 1_000 > Limits.clockTolerance }
+        return kind.part == .process || kind == .reset || needsTime
+    }
+
+    /// A node looks at its free space once a second, and the operation that fails may be a later one.
+    fileprivate var needsTime: Bool {
+        switch self {
+        case .disk(_, .full), .disk(_, .failWrite), .disk(_, .failSync): true
+        default: false
+        }
+    }
 }

@@ -25,9 +25,10 @@ extension Scenario {
             steps.first { $0.number == position + 1 }?.node ?? Node(StepReader.leftOut)
         }
         let fields: [Node.Field] = [
-            .init("version", 1), .init("name", name), .init("cluster", shape), .init("load", load.node),
-            .init("banks", banks?.rawValue), .init("subscribers", readers),
-            .init("windows", windows.map { "\($0)s" }), .init("gateways", served),
+            .init("version", 1), .init("name", name), .init("seed", seed), .init("cluster", shape),
+            .init("load", load.node),
+            .init("banks", banks?.rawValue), .init("subscribers", readers ?? Node("none")),
+            .init("windows", windows.map { "\($0)s" } ?? "never"), .init("gateways", served),
             .init("faults", Node(faults)),
             .init("expect", limits.isEmpty ? nil : Node(line: expected)), .init("mayStop", mayStop ? true : nil),
         ]

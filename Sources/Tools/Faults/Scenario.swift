@@ -128,10 +128,20 @@ package struct Scenario: Codable, Hashable, Sendable {
     package var limits: [Fault.Kind: Limit] = [:]
     /// True if faults may take away the quorum of some shard for good. Then the shard may stop, but never be wrong.
     package var mayStop = false
+    /// The seed from which the faults were drawn. A run aims such faults, and one that is idle does not count against it.
+    package var seed: UInt64?
 
     package init(name: String, about: String = "") {
         self.name = name
         self.about = about
+    }
+
+    /// What a chaos run has, unless its scenario says otherwise. Two cores carry the rate with room for failovers.
+    package static var mainPath: Scenario {
+        var scenario = Scenario(name: "")
+        (scenario.load.rate, scenario.load.mix, scenario.banks) = (5_000, "clearing", .usual)
+        (scenario.subscribers, scenario.windows) = (.bureaus(2), 2)
+        return scenario
     }
 }
 

@@ -13,25 +13,35 @@ package enum ScenarioFile {
         """
 
     /// Reads a scenario from its text. Error messages use `file` as its name.
-    package static func read(_ text: String, file: String) throws(ConfigurationError) -> Scenario {
+    ///
+    /// - Parameter defaults: has the load, subscribers and windows for a file that does not name them.
+    package static func read(
+        _ text: String, file: String, defaults: Scenario = .mainPath
+    ) throws(ConfigurationError) -> Scenario {
         let top = try YAMLValue.top(
             text, file: file, "the scenario", required: ["name"],
             optional: [
-                "cluster", "load", "banks", "subscribers", "windows", "gateways", "faults", "expect", "mayStop",
+                "cluster", "load", "banks", "subscribers", "windows", "gateways", "faults", "expect", "mayStop", "seed",
             ],
             example: example)
         var scenario = Scenario(name: try name(try top.required("name")), about: about(text))
         if let value = top["cluster"] { scenario.cluster = try cluster(value) }
-        if let value = top["load"] { scenario.load = try load(value) }
+        scenario.load =
+            try top["load"].map { value throws(ConfigurationError) in try load(value, defaults.load) } ?? defaults.load
         let load = scenario.load
         if load.authorise == "always" || load.authorise == "mix" && load.mix == "clearing" { scenario.banks = .usual }
         if let value = top["banks"] { scenario.banks = try value.choice("banks") }
+        // A cluster that exists has its own windows, and payments that the subscribers of a run cannot account for.
+        if scenario.cluster != nil {
+            (scenario.subscribers, scenario.windows) = (defaults.subscribers, defaults.windows)
+        }
         if let value = top["subscribers"] { scenario.subscribers = try subscribers(value) }
         if let value = top["windows"] {
-            let seconds = try value.seconds("windows")
-            guard seconds == seconds.rounded() else { throw value.error("a window lasts whole seconds", "write 1s") }
-            scenario.windows = Int(seconds)
+            let seconds = try value.text("windows") == "never" ? nil : try value.seconds("windows")
+            guard seconds == seconds?.rounded() else { throw value.error("a window lasts whole seconds", "write 1s") }
+            scenario.windows = seconds.map { Int($0) }
         }
+        scenario.seed = try top["seed"]?.number("seed", in: 0...UInt64.max)
         if let value = top["gateways"] { scenario.gateways = try gateways(value) }
         if let value = top["expect"] { scenario.limits = try limits(value) }
         if let value = top["mayStop"] { scenario.mayStop = try value.flag("mayStop") }
@@ -87,7 +97,8 @@ package enum ScenarioFile {
         return cluster
     }
 
-    private static func load(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Load {
+    private static func load(_ value: YAMLValue, _ defaults: Scenario.Load) throws(ConfigurationError) -> Scenario.Load
+    {
         let keys = [
             "rate", "from", "mix", "credits", "authorise", "warmUp", "steady", "for", "payments", "batch",
             "connections", "inFlight", "perConnection", "perShard", "seed",
@@ -96,7 +107,7 @@ package enum ScenarioFile {
         func count(_ key: String, upTo most: Int = 1_000_000) throws(ConfigurationError) -> Int? {
             try block[key]?.number(key, in: 1...most)
         }
-        var load = Scenario.Load()
+        var load = defaults
         let isMaximum = try block["rate"]?.text("rate") == "max"
         load.rate = isMaximum ? nil : try count("rate", upTo: 100_000_000) ?? load.rate
         load.from = try count("from", upTo: 100_000_000)
@@ -116,12 +127,13 @@ package enum ScenarioFile {
         return load
     }
 
-    private static func subscribers(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Subscribers {
+    private static func subscribers(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Subscribers? {
+        if (try? value.text("subscribers")) == "none" { return nil }
         let block = try value.block("'subscribers'", keys: ["bureaus", "unread"])
         switch (block["bureaus"], block["unread"]) {
         case (let count?, nil): return .bureaus(try count.number("bureaus", in: 1...100))
         case (nil, let count?): return .unread(try count.number("unread", in: 1...100))
-        default: throw value.error("it is not clear who subscribes", "write {bureaus: 10} or {unread: 10}")
+        default: throw value.error("it is not clear who subscribes", "write {bureaus: 10}, {unread: 10} or none")
         }
     }
 

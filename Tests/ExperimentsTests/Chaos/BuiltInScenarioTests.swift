@@ -10,6 +10,12 @@ struct BuiltInScenarioTests {
         #expect(Set(scenarios.flatMap(\.steps).map(\.fault.kind)) == Set(Fault.Kind.allCases))
     }
 
+    @Test func chaosTakesTheMainPathAndTheBenchmarkOnlyWhatItNames() {
+        #expect(Scenario.builtIn.allSatisfy { $0.banks == .usual && $0.subscribers != nil && $0.windows != nil })
+        let plain = CaseTests.named("single-80k")
+        #expect(plain.load.mix == "transfers" && plain.subscribers == nil && plain.windows == nil)
+    }
+
     @Test func thePlanOfALoad() {
         var load = Scenario.Load()
         (load.rate, load.warmUp, load.seconds) = (800, 2, 20)

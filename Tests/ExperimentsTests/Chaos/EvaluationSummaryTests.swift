@@ -64,12 +64,12 @@ struct EvaluationSummaryTests {
     @Test("the worst run decides, and every run that is not valid is named")
     func verdicts() {
         #expect(ChaosSummary().verdict == .unknown)
-        var runs = summary([EvaluationSample.fault()]) { $0.seed = 41 }
+        var runs = summary([EvaluationSample.fault()]) { $0.scenario.seed = 41 }
         #expect(runs.verdict == .valid && runs.text.hasPrefix("1 run: 1 valid\n"))
         runs.add(EvaluationSample.evaluated { $0.load.generatorLimited = true }, in: "runs/2")
         #expect(runs.verdict == .inconclusive)
         let lost = EvaluationSample.evaluated {
-            $0.seed = 42
+            $0.scenario.seed = 42
             $0.audit?.missing = 1
         }
         runs.add(lost, in: "runs/3")
@@ -82,10 +82,10 @@ struct EvaluationSummaryTests {
     func ineffectiveFaults() {
         var ineffective = EvaluationSample.fault(3, .clock)
         ineffective.shards = []
-        let drawn = summary([ineffective]) { $0.seed = 9 }
+        let drawn = summary([ineffective]) { $0.scenario.seed = 9 }
         #expect(drawn.verdict == .valid && line("clock", of: drawn) == "clock 0 1 0 - - - -")
         #expect(drawn.text.contains("  seed 9, fault 3: clock of node 3\n"))
-        #expect(summary([ineffective]).verdict == .unknown)
+        #expect(summary([ineffective]).verdict == .inconclusive)
     }
 
     @Test func widthOfTheLines() {

@@ -9,7 +9,7 @@ struct EvaluationTextTests {
         var run = EvaluationSample.run([
             EvaluationSample.fault(outages: [41, 66, 41, 41]), EvaluationSample.fault(2, .clock, at: 9, outages: []),
         ])
-        run.seed = 7
+        run.scenario.seed = 7
         run.faults[0].text = "kill of node 3, which led 4"
         run.faults[1].text = "clock of node 2 by +3 s"
         run.accepted = 299_990
@@ -29,14 +29,15 @@ struct EvaluationTextTests {
                 1  kill of node 3, which led 4         4   41 ms    66 ms     0.3 s     2,910
                 2  clock of node 2 by +3 s          NONE       -        -         -         0
 
-                payments  300,000 sent: 299,990 accepted, 10 rejected, 0 unknown
-                          12 of them were in doubt at first, and were queried again
-                audit     300,000 acknowledged: 0 lost, 0 duplicated, ledger balanced
-                verdict   unknown
-                          fault 2 affected no payments: no shard was exposed to it
-                rerun     suanpan chaos run RUN/scenario.yaml --without 2
-                report    RUN/report.html
-                evaluate  suanpan chaos check RUN
+                payments   300,000 sent: 299,990 accepted, 10 rejected, 0 unknown
+                           12 of them were in doubt at first, and were queried again
+                audit      300,000 acknowledged: 0 lost, 0 duplicated, ledger balanced
+                checked    10 rejections
+                unchecked  authorisations, refunds, notifications, statements, settlements
+                verdict    valid
+                           fault 2 affected no payments: no shard was exposed to it
+                report     RUN/report.html
+                evaluate   suanpan chaos check RUN
 
                 """)
     }
@@ -51,6 +52,8 @@ struct EvaluationTextTests {
         #expect(command { _ in } == nil)
         #expect(command { $0.audit = nil } == "\(again) --dir /x")
         #expect(command { $0.load.generatorLimited = true } == "\(again) --rate 10000 --dir /x")
+        let idle = command { $0.faults.append(EvaluationSample.fault(2, outages: [])) }
+        #expect(idle == "\(again) --without 2 --dir /x")
         // Without its only fault, the run would test nothing.
         #expect(command { $0.faults[0].shards = [] } == "\(again) --dir /x")
     }

@@ -111,7 +111,7 @@ struct EvaluationVerdictTests {
         #expect(evaluated { $0.interrupted = true }.verdict == .unknown)
     }
 
-    @Test("faults that tested nothing are unknown, and share a reason")
+    @Test("faults that tested nothing share a reason")
     func ineffectiveFaults() {
         let evaluation = evaluated {
             $0.faults = (1...4).map { EvaluationSample.fault($0) }
@@ -121,9 +121,19 @@ struct EvaluationVerdictTests {
         #expect(evaluation.verdict == .unknown)
         #expect(
             evaluation.reasons == [
-                "faults 2, 4 affected no payments: no shard was exposed to it",
                 "fault 3 could not be injected: node 3 is gone",
+                "faults 2, 4 affected no payments: no shard was exposed to it",
             ])
+    }
+
+    @Test("an idle fault is named, and counts only against a written scenario")
+    func idleFaults() {
+        let written = evaluated { $0.faults[0].shards = [] }
+        let drawn = evaluated { ($0.faults[0].shards, $0.scenario.seed) = ([], 771_226) }
+        #expect(written.verdict == .inconclusive && drawn.verdict == .valid)
+        #expect(drawn.reasons == ["fault 1 affected no payments: no shard was exposed to it"])
+        let busy = evaluated { ($0.faults[0].shards, $0.scenario.seed, $0.load.generatorLimited) = ([], 1, true) }
+        #expect(busy.verdict == .inconclusive)
     }
 
     @Test func aLoadThatMeasuresNothingIsInconclusive() {

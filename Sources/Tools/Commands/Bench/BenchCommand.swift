@@ -87,7 +87,8 @@ struct BenchCommand: AsyncParsableCommand {
 
     private func scenario(_ name: String) throws -> Scenario {
         let builtIn = Benchmark.cases.first { $0.name == name }
-        guard var scenario = try builtIn ?? FileStore.read(name).map({ try ScenarioFile.read($0, file: name) }) else {
+        let read = { try ScenarioFile.read($0, file: name, defaults: Scenario(name: "")) }
+        guard var scenario = try builtIn ?? FileStore.read(name).map(read) else {
             let names = Benchmark.cases.map(\.name).joined(separator: ", ")
             throw FlagError("--case '\(name)': choose one of \(names), or name a scenario file")
         }

@@ -35,7 +35,7 @@ struct DrawOptions: ParsableArguments {
     var duration: DurationOption?
     @Option(
         in: 1...1_000_000,
-        help: "The offered load, in payments per second (TPS). Default: 20000, or what the scenario says.")
+        help: "The offered load, in payments per second (TPS). Default: 5000, or what the scenario says.")
     var rate: Int?
 
     /// Whether there is a flag that a file makes useless.
@@ -47,7 +47,7 @@ struct DrawOptions: ParsableArguments {
     /// Draws a scenario with a cluster of its own.
     func scenario(seed: UInt64) -> Scenario {
         .drawn(
-            seed: seed, profile: profile ?? .minority, seconds: duration?.seconds ?? 60, rate: rate ?? 20_000,
+            seed: seed, profile: profile ?? .minority, seconds: duration?.seconds ?? 60, rate: rate,
             cluster: Scenario.Cluster())
     }
 }

@@ -9,14 +9,15 @@ struct ChaosRunCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "run", abstract: "Run a load, inject the faults of a scenario, and verify every payment.",
         discussion: """
-            'suanpan chaos list' shows the built-in scenarios. Without a scenario, a seed chooses the faults.
+            'suanpan chaos list' shows the built-in scenarios. Without a scenario, a seed chooses the faults. Unless \
+            the scenario says otherwise, banks authorise the payments, subscribers are notified, and windows settle.
 
             A scenario with 'cluster:' gets a new cluster, which is removed if the run is valid. Any other scenario \
             runs on the cluster in --dir. Whatever happens, all faults are healed.
 
-            Exit codes: 0 valid, 1 failed (a payment lost or duplicated, a shard that does not recover, a limit \
-            exceeded), 2 unknown (a fault affected no payments, or the audit was incomplete), 3 inconclusive (the \
-            machine was too busy to measure latency), 130 interrupted.
+            Exit codes: 0 valid, 1 failed (a payment or notification lost or duplicated, books that differ, a shard \
+            that does not recover, a limit exceeded), 2 unknown (the audit was incomplete), 3 inconclusive (a fault \
+            of a written scenario affected no payments, or the machine was too busy to measure latency), 130 interrupted.
 
             Example:
               suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
@@ -28,7 +29,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
     @Option(help: "Inject only the faults with these numbers, as in 1,4.") var only: String?
     @Option(help: "Leave out the faults with these numbers, as in 3.") var without: String?
     @Flag(help: "Ignore 'expect' in the file: no outage is too long.") var unlimited = false
-    @Option(in: 1...10_000, help: "The number of runs, each with the next seed. Ineffective faults are only listed.")
+    @Option(in: 1...10_000, help: "The number of runs, each with the next seed.")
     var count: Int?
     @Option(help: "A new directory for the results. Default: chaos/DATE-TIME-NAME", completion: .directory)
     var out: String?
@@ -43,7 +44,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
         let seed = draw.firstSeed
         let scenario = try scenario(seed: seed)
         if let count { return try await interruptible { try await runSeries(of: count, from: seed) } }
-        let run = try chaosRun(scenario, seed: seed) { Terminal.note($0) }
+        let run = try chaosRun(scenario) { Terminal.note($0) }
         let record = try await interruptible { try await run.run(on: location.workspace) }
         try output.write(record, in: run.directory, flag: scenario.cluster == nil ? location.workspace.flag : "")
         if record.interrupted { throw ExitCode(ExitStatus.interrupted) }
@@ -57,7 +58,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
             let seed = first &+ number
             let name = file == nil ? "seed \(seed)" : "run \(number + 1)"
             do {
-                let run = try chaosRun(try scenario(seed: seed), seed: seed) { _ in }
+                let run = try chaosRun(try scenario(seed: seed)) { _ in }
                 let record = try await run.run(on: location.workspace)
                 if record.interrupted { break }
                 let evaluation = Evaluation(record)
@@ -77,9 +78,9 @@ struct ChaosRunCommand: AsyncParsableCommand {
         try (hasErrors ? .failed : summary.verdict).exit()
     }
 
-    private func chaosRun(_ scenario: Scenario, seed: UInt64, log: @escaping Testbed.Log) throws -> ChaosRun {
+    private func chaosRun(_ scenario: Scenario, log: @escaping Testbed.Log) throws -> ChaosRun {
         var run = try ChaosRun(scenario, in: out)
-        (run.seed, run.log) = (file == nil ? seed : nil, log)
+        run.log = log
         // The data of many clusters would fill the disk. Only a failure is worth that.
         if count != nil { run.keeps = [.failed] }
         if keep { run.keeps = Set(Verdict.allCases) }

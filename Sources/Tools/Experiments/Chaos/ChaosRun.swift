@@ -18,8 +18,6 @@ import Workload
 package struct ChaosRun: Sendable {
     /// As messages and commands name it.
     package let directory: String
-    /// The seed from which the faults were drawn.
-    package var seed: UInt64?
     /// After these verdicts, journal and cluster stay.
     package var keeps = Set(Verdict.allCases).subtracting([.valid])
     /// Gets a line for every second, and for every fault that begins or ends.
@@ -49,7 +47,7 @@ package struct ChaosRun: Sendable {
             ? try await Testbed.attach(to: existing) { log("    \($0)") }
             : try await Testbed.start(for: scenario, in: own) { log("    \($0)") }
         var experiment = Experiment(scenario, on: testbed)
-        experiment.journal = journal
+        (experiment.journal, experiment.checksBooks) = (journal, true)
         experiment.progress = { log($0.text) }
         do {
             log(LoadInterval.heading)
@@ -67,7 +65,7 @@ package struct ChaosRun: Sendable {
 
     private func write(_ record: inout RunRecord, flag: String) throws -> Verdict {
         let file = "\(directory)/scenario.yaml"
-        (record.command, record.seed) = ("suanpan chaos run \(file.shellWord)\(flag)", seed)
+        record.command = "suanpan chaos run \(file.shellWord)\(flag)"
         let evaluation = Evaluation(record)
         try FileStore.replace("\(directory)/run.json", with: JSON.text(RunFile(runs: [record])))
         try FileStore.replace(file, with: record.scenario.yaml)

@@ -3,9 +3,6 @@ import Reports
 import Text
 
 /// What many runs have shown together: the result of `suanpan chaos run --count`.
-///
-/// A schedule that was drawn from a seed may have ineffective faults. They are named, but no run is unknown because of
-/// them.
 package struct ChaosSummary: Sendable {
     package struct Run: Encodable, Sendable {
         private enum CodingKeys: CodingKey { case seed, verdict, reasons, directory }
@@ -13,7 +10,7 @@ package struct ChaosSummary: Sendable {
         /// `nil` = the schedule was not drawn.
         package let seed: UInt64?
         package let verdict: Verdict
-        /// Why the run is not valid.
+        /// Why the run is not valid, and its idle faults.
         package let reasons: [String]
         /// The directory of the run.
         package let directory: String
@@ -28,10 +25,9 @@ package struct ChaosSummary: Sendable {
 
     package mutating func add(_ evaluation: Evaluation, in directory: String) {
         let seed = evaluation.run.seed
-        let findings = evaluation.findings.filter { seed == nil || !$0.isIneffective }
         runs.append(
             Run(
-                seed: seed, verdict: findings.first?.verdict ?? .valid, reasons: findings.map(\.sentence),
+                seed: seed, verdict: evaluation.verdict, reasons: evaluation.reasons,
                 directory: directory, name: seed.map { "seed \($0)" } ?? "run \(runs.count + 1)", rows: evaluation.rows)
         )
     }

@@ -2,7 +2,7 @@ import Faults
 import Text
 
 extension Evaluation {
-    /// A reason why a run is not valid.
+    /// A reason why a run is not valid, or an idle fault of a valid one.
     struct Finding: Sendable {
         let verdict: Verdict
         /// The numbers of the faults that it concerns; empty = the whole run.
@@ -26,8 +26,9 @@ extension Evaluation {
 
         /// All findings of a run, the worst first. Faults with the same problem share one.
         static func all(_ run: RunRecord, _ rows: [Row], _ steady: SteadyState) -> [Finding] {
-            let failed = ledgerErrors(run) + gatewayErrors(run) + missedExpectations(run, rows) + failures(run)
-            let findings = failed + gaps(run, rows) + gatewayGaps(run) + flaws(run, steady)
+            let failed =
+                ledgerErrors(run) + bookErrors(run) + gatewayErrors(run) + missedExpectations(run, rows) + failures(run)
+            let findings = failed + gaps(run, rows) + gatewayGaps(run) + flaws(run, steady) + idleFaults(run, rows)
             return findings.reduce(into: [Finding]()) { all, finding in
                 if let same = all.firstIndex(where: { $0.verdict == finding.verdict && $0.text == finding.text }) {
                     all[same].faults += finding.faults
@@ -47,6 +48,12 @@ extension Evaluation {
                 texts.append("the audit found errors\(audit.problems.first.map { ", first: \($0)" } ?? "")")
             }
             return texts.map { Finding(.failed, $0) }
+        }
+
+        private static func bookErrors(_ run: RunRecord) -> [Finding] {
+            BookCheck.Part.allCases.compactMap { part in
+                run.mainPath.errors[part].map { Finding(.failed, "\(part)s: \($0)") }
+            }
         }
 
         private static func gatewayErrors(_ run: RunRecord) -> [Finding] {
@@ -100,6 +107,8 @@ extension Evaluation {
             var texts = run.failures
             guard !run.interrupted else { return texts.map { Finding(.failed, $0) } }
             if run.faults.isEmpty, run.accepted == 0 { texts.append("no payment was accepted") }
+            // Closed books say more, and do not depend on the speed of the machine.
+            guard run.books == nil, run.lastingOutage == nil else { return texts.map { Finding(.failed, $0) } }
             if let feeds = run.feeds, feeds.lines < run.load.acceptedInTime {
                 texts.append(
                     "the subscribers received only \(feeds.lines) notifications: each payment needs at least one")
@@ -135,16 +144,19 @@ extension Evaluation {
                     Finding(.unknown, "payments without an outcome, even after a query: \(run.unknown.grouped)"))
             }
             for row in rows {
-                switch row.effect {
-                case .effective: break
-                case .ineffective(let why):
-                    findings.append(
-                        Finding(.unknown, "affected no payments: \(why)", fault: row.number, isIneffective: true))
-                case .notInjected(let why):
-                    findings.append(Finding(.unknown, "could not be injected: \(why)", fault: row.number))
-                }
+                guard case .notInjected(let why) = row.effect else { continue }
+                findings.append(Finding(.unknown, "could not be injected: \(why)", fault: row.number))
             }
             return findings
+        }
+
+        /// Whoever writes a fault expects it to hit. Nobody expects anything of a drawn one.
+        private static func idleFaults(_ run: RunRecord, _ rows: [Row]) -> [Finding] {
+            let verdict = run.seed == nil ? Verdict.inconclusive : .valid
+            return rows.compactMap { row in
+                guard case .ineffective(let why) = row.effect else { return nil }
+                return Finding(verdict, "affected no payments: \(why)", fault: row.number, isIneffective: true)
+            }
         }
 
         /// Why the load was not fit to measure anything.

@@ -1,3 +1,4 @@
+import ClearingModel
 import Text
 
 extension Evaluation {
@@ -12,7 +13,16 @@ extension Evaluation {
             facts.append(["", "\(run.load.unknown.grouped) of them were in doubt at first, and were queried again"])
         }
         facts += zip(["gateways", ""], run.gateways?.lines ?? []).map { [$0, $1] }
-        facts += [["audit", checked], ["verdict", verdict.rawValue]] + reasons.map { ["", $0] }
+        if let count = run.load.rejected[Outcome.notRefundable.name] {
+            facts.append(["", "\(count.counted("refund")) found no room in the ledger, which is no error"])
+        }
+        let parts = BookCheck.Part.allCases.map { (name: $0.rawValue, count: run.mainPath.counts[$0] ?? 0) }
+        let lists = [
+            ["checked", parts.filter { $0.count > 0 }.map { $0.count.counted($0.name) }.joined(separator: ", ")],
+            ["unchecked", parts.filter { $0.count == 0 }.map { "\($0.name)s" }.joined(separator: ", ")],
+        ]
+        facts += [["audit", checked]] + lists.filter { !$0[1].isEmpty }
+        facts += [["verdict", verdict.rawValue]] + reasons.map { ["", $0] }
         if let lastingOutage = run.lastingOutage, run.scenario.mayStop {
             facts.append(["", "the cluster did not recover, which the scenario allows: \(lastingOutage)"])
         }
@@ -21,10 +31,10 @@ extension Evaluation {
             ["report", "\(directory)/report.html".shellWord],
             ["evaluate", "suanpan chaos check \(directory.shellWord)"],
         ]
-        var parts = [Self.lines(title, width: 79).joined(separator: "\n") + "\n", faultTable]
-        if let overlap { parts.append("\(overlap)\n") }
-        parts.append(Table(rows: facts).text)
-        return parts.joined(separator: "\n").wrapped(columns: 80)
+        let heading = Self.lines(title, width: 79).joined(separator: "\n") + "\n"
+        return [heading, faultTable, overlap.map { "\($0)\n" }, Table(rows: facts).text].compactMap { $0 }.joined(
+            separator: "\n"
+        ).wrapped(columns: 80)
     }
 
     /// What was tested.

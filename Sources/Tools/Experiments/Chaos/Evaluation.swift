@@ -20,7 +20,7 @@ package struct Evaluation: Sendable {
     }
 
     package var verdict: Verdict { findings.first?.verdict ?? .valid }
-    /// Why the run is not valid, the worst first. Each is one line.
+    /// Why the run is not valid, the worst first, and its idle faults. Each is one line.
     package var reasons: [String] { findings.map(\.sentence) }
 }
 
@@ -44,6 +44,7 @@ extension Evaluation {
         let lost, duplicated: UInt64?
         let faults: [Fault]
         let gateways: GatewayCheck?
+        let mainPath: BookCheck
     }
 
     package func result(in directory: String) -> Result {
@@ -56,6 +57,7 @@ extension Evaluation {
         return Result(
             verdict: verdict, reasons: reasons, directory: directory, seed: run.seed, sent: run.load.sent,
             accepted: run.accepted, rejected: run.rejected, refused: run.refused, unknown: run.unknown,
-            lost: run.audit?.missing, duplicated: run.audit?.duplicated, faults: faults, gateways: run.gateways)
+            lost: run.audit?.missing, duplicated: run.audit?.duplicated, faults: faults, gateways: run.gateways,
+            mainPath: run.mainPath)
     }
 }

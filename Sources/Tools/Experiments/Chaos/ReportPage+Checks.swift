@@ -4,14 +4,14 @@ import Text
 
 extension ReportPage {
     /// What the verdict rests on, and what it says nothing about.
-    static func checks(_ run: RunRecord, _ evaluation: Evaluation) -> Markup {
+    static func checks(_ run: RunRecord) -> Markup {
         let problems = (run.audit.map { $0.problems + $0.unchecked } ?? []).prefix(20).map { $0.shortened(to: 500) }
         let gaps: [Markup] = untested(run).map { "<li>\($0)</li>\n" }
         return """
             <div class='columns'>
             <div>
             <h2>What was checked</h2>
-            \(Page.table(["invariant", "checked for", "holds"], invariants(run, evaluation)))
+            \(Page.table(["invariant", "checked for", "holds"], invariants(run)))
             \(Page.paragraphs(problems, look: "bad"))</div>
             <div>
             <h2>What was not tested</h2>
@@ -22,7 +22,7 @@ extension ReportPage {
             """
     }
 
-    private static func invariants(_ run: RunRecord, _ evaluation: Evaluation) -> [[Markup]] {
+    private static func invariants(_ run: RunRecord) -> [[Markup]] {
         /// - Parameter holds: `nil` = nobody knows.
         func row(_ what: String, _ howOften: String, _ holds: Bool?) -> [Markup] {
             let result = holds.map { $0 ? Mark.good.around("yes") : Mark.bad.around("no") }
@@ -37,6 +37,10 @@ extension ReportPage {
             return row(
                 "Gateways: \(invariant.text).", sent.counted("id"), check.map { $0.violations[invariant] == nil })
         }
+        let check = run.mainPath
+        let parts = BookCheck.Part.allCases.filter { check.counts[$0] ?? 0 > 0 || check.errors[$0] != nil }.map {
+            row($0.claim, check.counts[$0, default: 0].counted($0.rawValue), check.errors[$0] == nil ? agree : false)
+        }
         return [
             row("The logs of all replicas agree, and can be read.", "all nodes", agree),
             row("Durability: every acknowledged outcome is in the logs.", outcomes, audit.map { $0.missing == 0 }),
@@ -44,10 +48,7 @@ extension ReportPage {
             row("Conservation: debits equal credits.", "all accounts", audit.map { $0.imbalance == 0 }),
             row("A query resolves every payment in doubt.", run.load.unknown.counted("payment"), run.unknown == 0),
             row("Liveness: every shard accepts payments after the last fault.", run.shards.counted("shard"), isLive),
-            row(
-                "Every fault affects payments.", run.faults.count.counted("fault"),
-                evaluation.rows.allSatisfy(\.isEffective)),
-        ] + gateways
+        ] + parts + gateways
     }
 
     private static func untested(_ run: RunRecord) -> [String] {
@@ -61,7 +62,19 @@ extension ReportPage {
         if !missing.isEmpty {
             gaps.append("Faults of these kinds: \(missing.map(\.rawValue).joined(separator: ", ")).")
         }
-        if run.scenario.banks == nil { gaps.append("Payments with authorisation. The mix 'clearing' has them.") }
-        return gaps
+        return gaps + BookCheck.Part.allCases.filter { run.mainPath.counts[$0] ?? 0 == 0 }.map { "\($0)s.".sentence }
+    }
+}
+
+extension BookCheck.Part {
+    fileprivate var claim: String {
+        switch self {
+        case .authorisation: "A payment that needs authorisation is booked only after the approval."
+        case .rejection: "A rejected payment has the right reason, and moves no money."
+        case .refund: "No payment is refunded beyond its amount."
+        case .notification: "Each party is notified of each outcome once."
+        case .statement: "The books of each participant equal the ledger, in each window."
+        case .settlement: "Each window settles, and the accounts at the central bank equal the ledger."
+        }
     }
 }

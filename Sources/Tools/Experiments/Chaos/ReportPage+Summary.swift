@@ -7,7 +7,7 @@ extension ReportPage {
     static func summary(_ run: RunRecord, _ evaluation: Evaluation) -> Markup {
         let recovery = run.lastingOutage == nil ? " In the end, every shard accepted payments again." : ""
         let reasons = evaluation.reasons.map { "\($0.sentence)." }
-        let lead = reasons.isEmpty ? ["No payment was lost or duplicated.\(recovery)"] : reasons
+        let lead = (evaluation.verdict == .valid ? ["No payment was lost or duplicated.\(recovery)"] : []) + reasons
         let about: Markup = run.scenario.about.isEmpty ? "" : "<p class='soft'>\(run.scenario.about)</p>\n"
         let numbers: [Markup] = figures(run, evaluation).map { "<div><b>\($0.value)</b>\($0.name)</div>\n" }
         let setting = [evaluation.title, WallTime(milliseconds: run.started).minute, run.conditions["machine"]]

@@ -14,7 +14,7 @@ package enum ReportPage {
     package static func html(_ run: RunRecord, _ evaluation: Evaluation) -> String {
         let title = "\(evaluation.verdict.rawValue): \(run.name)"
         let top: Markup = "\(summary(run, evaluation))\(timeline(run))"
-        let bottom: Markup = "\(outages([(run.name, evaluation)]))\(checks(run, evaluation))"
+        let bottom: Markup = "\(outages([(run.name, evaluation)]))\(checks(run))"
         let rest = room - Page(title: title, body: "\(top)\(bottom)").html.utf8.count
         let middle = faults(run, evaluation, room: rest)
         return Page(title: title, body: "\(top)\(middle)\(bottom)").html

@@ -46,6 +46,9 @@ package struct Experiment: Sendable {
     package var lateLimitMs: Double?
     /// Whether the record has `series` even without faults. It costs the load generator some time.
     package var recordsShards = false
+    /// Whether the record has `books`, and the audit covers the notifications. It needs a cluster of its own, and costs
+    /// the subscribers some time.
+    package var checksBooks = false
     /// Has the last word on the load.
     package var configure: @Sendable (inout LoadConfiguration) -> Void = { _ in }
     /// Looks at the tenths of the warm-up, and ends it early.
@@ -65,13 +68,14 @@ package struct Experiment: Sendable {
     /// - Throws: an error if the experiment cannot run. What it finds out about the cluster is in the record.
     package func run() async throws -> RunRecord {
         try check()
-        let parties = Parties(scenario, testbed)
+        let parties = try Parties(scenario, testbed, keepsBooks: checksBooks && testbed.isOwn)
         var record: RunRecord
         let books: GatewayBooks?
         do {
             try await parties.start()
             record = try await Run(self, parties).measure()
             books = try await parties.gatewayBooks(after: record)
+            record.books = try await parties.closeBooks(after: record)
         } catch {
             await parties.stop()
             throw error
@@ -82,7 +86,11 @@ package struct Experiment: Sendable {
             record.failures.append("node \(node) did not shut down cleanly and had to be killed")
         }
         if let books { record.gateways = try await testbed.workspace.check(books) }
-        if let journal { record.audit = try await testbed.workspace.audit(journal: journal) }
+        let notifications =
+            record.books != nil && scenario.subscribers?.areReading == true ? testbed.notifications : nil
+        if let journal {
+            record.audit = try await testbed.workspace.audit(journal: journal, notifications: notifications)
+        }
         return record
     }
 

@@ -16,6 +16,8 @@ struct InjectedFault {
     var isOver = false
     /// The last window that the fault has kept from being settled.
     var heldWindow: UInt32 = 0
+    /// The most that the counters of its nodes have grown, by what they count.
+    private var counted: [String: UInt64] = [:]
     private let shards: [ShardID]
     /// Its nodes and processes just before the fault.
     private let before: [ClusterStatus.Node]
@@ -63,19 +65,28 @@ struct InjectedFault {
         }
     }
 
-    /// Call this when the nodes are back.
-    mutating func collectAfter(_ status: ClusterStatus, _ children: [ChildStatus]) {
+    /// Reads the counters of its nodes. They are lost when a process ends.
+    mutating func count(_ status: ClusterStatus) {
         switch record.kind.part {
         case .links where record.kind == .reset: count(\.brokenConnections, "connections broken", status)
         case .links: count(\.delayedBytes, "bytes delayed", status)
         case .disk:
             count(\.delayedOperations, "disk operations delayed", status)
             count(\.failedOperations, "disk operations failed", status)
+        case .clock, .process, .participant: break
+        }
+    }
+
+    /// Call this when the nodes are back.
+    mutating func collectAfter(_ status: ClusterStatus, _ children: [ChildStatus]) {
+        count(status)
+        record.evidence += counted.sorted(by: <).map { "\($0.value) \($0.key)" }
+        switch record.kind.part {
         case .clock:
             let changed = zip(before, now(status)).filter { $0.faults?.revision != $1.faults?.revision }
             if !changed.isEmpty { record.evidence.append("\(changed.map { NodeID($0.0.id) }.named): clock changed") }
         case .process where record.kind == .restart: note("process replaced", children) { $0?.isRunning != true }
-        case .process, .participant: break
+        default: break
         }
     }
 
@@ -98,7 +109,7 @@ struct InjectedFault {
             let (old, new) = (node.0.faults?[keyPath: counter] ?? 0, node.1.faults?[keyPath: counter] ?? 0)
             return sum + (new >= old ? new - old : new)
         }
-        if growth > 0 { record.evidence.append("\(growth) \(what)") }
+        if growth > counted[what] ?? 0 { counted[what] = growth }
     }
 
     // MARK: - Outages

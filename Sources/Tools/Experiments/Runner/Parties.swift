@@ -1,4 +1,5 @@
 import ClearingModel
+import Client
 import Faults
 import LocalCluster
 import ServiceLifecycle
@@ -14,14 +15,16 @@ final class Parties {
     let gateways: GatewayLoad?
     private let scenario: Scenario
     private let testbed: Testbed
+    private let bookkeeper: Bookkeeper?
     private var children: [String] = []
     private var clients: [SuanpanClient] = []
     private var streams: [EventStream.AsyncIterator] = []
     private var scheduled: RunClock?
 
-    init(_ scenario: Scenario, _ testbed: Testbed) {
+    init(_ scenario: Scenario, _ testbed: Testbed, keepsBooks: Bool) throws {
         self.scenario = scenario
         self.testbed = testbed
+        bookkeeper = keepsBooks ? try Bookkeeper(testbed) : nil
         gateways = scenario.gateways.map { _ in GatewayLoad(testbed.workspace) }
     }
 
@@ -31,7 +34,9 @@ final class Parties {
     }
 
     func start() async throws {
-        if let banks = scenario.banks, testbed.isOwn { try await start(banks) }
+        if let banks = scenario.banks, try testbed.isOwn || !testbed.workspace.state().hasBanks {
+            try await start(banks)
+        }
         if let seconds = scenario.windows {
             let client = try Access.asOperator(testbed.workspace)
             defer { client.close() }
@@ -60,11 +65,14 @@ final class Parties {
     private func start(_ subscribers: Scenario.Subscribers) async throws {
         switch subscribers {
         case .bureaus(let count):
-            let client = try SuanpanClient(topology: testbed.topology, identities: try testbed.bureaus(count))
+            let bureaus = try testbed.bureaus(count)
+            let client = try SuanpanClient(topology: testbed.topology, identities: bureaus)
             clients.append(client)
-            for identity in 0..<count {
-                client.subscribe(to: .none, from: .now(of: testbed.topology), identity: identity) { [feeds] in
-                    feeds.receive($0)
+            let start: FeedCursor = bookkeeper == nil ? .now(of: testbed.topology) : .start(of: testbed.topology)
+            for (identity, participants) in bureaus.map({ Set($0.participants) }).enumerated() {
+                client.subscribe(to: .none, from: start, identity: identity) { [feeds, bookkeeper] event in
+                    feeds.receive(event)
+                    if case .received(let part) = event { bookkeeper?.receive(part, at: identity, for: participants) }
                 }
             }
         case .unread(let count):
@@ -95,6 +103,13 @@ final class Parties {
         }
         let processes = count + run.faults.count { $0.kind == .gateway }
         return try await cancelWhenGracefulShutdown { try await gateways.closeBooks(processes: processes) }
+    }
+
+    /// `nil` if nobody keeps books, or if some payment may still be open.
+    func closeBooks(after run: RunRecord) async throws -> BookCheck? {
+        guard let bookkeeper, run.lastingOutage == nil, !run.interrupted, run.unknown == 0 else { return nil }
+        let (bureaus, settles) = (scenario.subscribers.map { $0.areReading ? $0.count : 0 } ?? 0, scheduled != nil)
+        return try await cancelWhenGracefulShutdown { try await bookkeeper.close(bureaus: bureaus, settles: settles) }
     }
 
     func stop() async {

@@ -10,9 +10,14 @@ extension Run {
         endBaseline()
         // The newest sample may be older than the newest leader.
         let status = try await testbed.workspace.survey(testbed.topology)
+        // This fault may end a process, and with it the counters that show an earlier fault.
+        for position in faults.indices where !faults[position].isOver { faults[position].count(status) }
         var fixed = step
         do {
-            fixed.fault = try step.fault.fixed { try $0.nodes(in: status).map(\.rawValue) }
+            let numbers = { (target: Target) in try target.nodes(in: status).map(\.rawValue) }
+            let shards = status.shards.compactMap { shard in shard.leader.map { ($0, shard.replicas) } }
+            if aimed[step.number] == nil { aimed.merge(try experiment.scenario.aim(step, at: shards, numbers)) { $1 } }
+            fixed.fault = try (aimed[step.number] ?? step.fault).fixed(numbers)
         } catch {
             // An election takes a moment.
             tries[step.number, default: 0] += 1

@@ -31,6 +31,8 @@ final class Run {
     var faults: [InjectedFault] = []
     /// How often a step could not begin, because a shard had no leader.
     var tries: [Int: Int] = [:]
+    /// The drawn faults whose nodes are chosen, by their numbers.
+    var aimed: [Int: Fault] = [:]
     /// The usual gap between acceptances, for each shard that had some in the baseline.
     private(set) var usualGaps: [ShardID: Double] = [:]
     var meter: RunMeter

@@ -129,8 +129,6 @@ package struct RunRecord: Codable, Sendable {
 
     /// With the nodes that were hit, instead of targets such as `leader:busiest`.
     package var scenario: Scenario
-    /// The seed from which the faults were drawn.
-    package var seed: UInt64?
     /// The command that repeats the run.
     package var command = ""
     /// Milliseconds since 1970, when the measurement began.
@@ -177,6 +175,7 @@ package struct RunRecord: Codable, Sendable {
     package var feeds: FeedFigures?
     package var windows: Windows?
     package var gateways: GatewayCheck?
+    package var books: BookCheck?
     /// From a start of all nodes after the run until every shard had a leader.
     package var restartSeconds: Double?
     /// What was wrong in the end, if a shard took no payments, or a node did not come back. `nil` = all went on.
@@ -194,6 +193,7 @@ package struct RunRecord: Codable, Sendable {
     }
 
     package var name: String { scenario.name }
+    package var seed: UInt64? { scenario.seed }
     /// The offered load, in payments per second. A load without a rate offers what the cluster takes.
     package var rate: Int { scenario.load.rate ?? Int(load.offeredRate) }
 }

@@ -19,6 +19,8 @@ package struct Testbed: Sendable {
     package var workspace: Workspace { supervisor.workspace }
     /// A place for the journal of a load. It is removed with the cluster.
     package var journal: String { "\(workspace.root)/journal.jsonl" }
+    /// The same for the journal of its subscribers.
+    package var notifications: String { "\(workspace.root)/notifications.jsonl" }
     package var isOwn: Bool { owner != nil }
 
     // MARK: - Beginning
@@ -37,7 +39,8 @@ package struct Testbed: Sendable {
             nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, sites: shape.sites)
         let new = try NewCluster(
             plan: plan, allowFaults: scenario.steps.contains(where: \.fault.kind.isInsideNode),
-            participants: participants, banksAuthorise: scenario.load.mix == "clearing",
+            participants: participants,
+            banksAuthorise: scenario.load.mix == "clearing" && scenario.load.authorise != "never",
             gateways: scenario.gateways?.count ?? gateways)
         let (clients, sink) = AsyncStream.makeStream(of: SupervisorClient.self)
         let owner = Task {
@@ -132,7 +135,7 @@ package struct Testbed: Sendable {
         await close()
         // The files of a cluster that another command has stopped may belong to the next run by now.
         guard case .failure(is CancellationError) = await owner?.result else { return }
-        unlink(journal)
+        for path in [journal, notifications] { unlink(path) }
         await Self.purge(workspace)
     }
 

@@ -1,0 +1,86 @@
+import ClearingModel
+import Client
+import LocalCluster
+import Participants
+import SuanpanClient
+import Synchronization
+import Wire
+import Workload
+
+/// Keeps the subscribers' journal and the banks' books during a run, and closes the books after it.
+final class Bookkeeper: Sendable {
+    private let testbed: Testbed
+    private let journal: FeedJournal
+    private let books = Mutex(BankBooks())
+    /// How far each bureau is notified.
+    private let cursors = Mutex<[Int: [ShardID: Ordinal]]>([:])
+
+    init(_ testbed: Testbed) throws {
+        self.testbed = testbed
+        journal = try FeedJournal(path: testbed.notifications)
+    }
+
+    func receive(_ part: FeedPart, at bureau: Int, for participants: Set<ParticipantID>) {
+        journal.receive(part, for: participants)
+        books.withLock { $0.book(part.lines, for: participants) }
+        cursors.withLock { $0[bureau, default: [:]][part.shard] = part.next }
+    }
+
+    /// Cuts off the last window, and compares. Call it when every payment has its outcome.
+    func close(bureaus: Int, settles: Bool) async throws -> BookCheck {
+        let client = try Access.asOperator(testbed.workspace)
+        defer { client.close() }
+        var check = BookCheck()
+        check.errors[.refund] = try await exceedCaps()
+        let last = try await client.windows().open
+        _ = try await client.windows(.cutOff(last.next))
+        var shards: [ReportReply] = []
+        let isDone = try await waitUntil(for: .seconds(Run.timeout)) {
+            shards = try await client.windowStatuses().compactMap(\.reply)
+            return shards.count { (settles ? $0.windows.settled : $0.closed) >= last } == testbed.topology.shardCount
+        }
+        // If a bureau does not catch up, the audit names what it lacks.
+        try await waitUntil(for: .seconds(Run.timeout)) {
+            let seen = cursors.withLock { $0 }
+            return (0..<bureaus).allSatisfy { one in shards.allSatisfy { seen[one]?[$0.shard] ?? .zero >= $0.next } }
+        }
+        try journal.finish()
+        guard isDone else {
+            check.errors[.settlement] = "window \(last) was not \(settles ? "settled" : "closed") in time"
+            return check
+        }
+        let books = books.withLock { $0 }
+        check.counts = [.authorisation: books.authorised, .refund: books.refunds.count]
+        // The shards keep the reports of a few more.
+        for window in (1...last.rawValue).suffix(100).map({ WindowID($0) }) {
+            let requests = client.clearingShards.map { ReportRequest(shard: $0, window: window) }
+            let rows = try await client.send(all: requests).flatMap { try $0.get().rows }
+            if settles, !rows.isEmpty { check.counts[.settlement, default: 0] += 1 }
+            guard bureaus > 0 else { continue }
+            check.counts[.statement, default: 0] += rows.count
+            check.errors[.statement] = check.errors[.statement] ?? books.difference(from: rows, in: window)
+        }
+        let requests = try await client.allParticipants().map { PositionRequest(participant: $0.id) }
+        let positions = try await client.send(all: requests).map { try $0.get() }
+        check.compare(try testbed.workspace.centralBank(), with: positions)
+        return check
+    }
+
+    /// Refunds one more minor unit of the payments that were refunded in full. Whatever the faults have done, each
+    /// shard must still know them. Returns an error if it does not.
+    private func exceedCaps() async throws -> String? {
+        let full = books.withLock { $0.refunds }.filter { $0.act == .payment && $0.amount == $0.refund?.originalAmount }
+        var sample = stride(from: 0, to: full.count, by: full.count / 100 + 1).map { full[$0] }
+        guard !sample.isEmpty else { return nil }
+        let bureau = try Access.bureau(for: Set(sample.map(\.id.debtor)).sorted(), testbed.workspace)
+        let client = try SuanpanClient(topology: testbed.topology, identities: [bureau])
+        defer { client.close() }
+        for (index, refund) in sample.enumerated() {
+            sample[index].id = try await client.newID(debtor: refund.id.debtor, instructing: refund.id.debtor)
+            sample[index].amount = 1
+        }
+        return try await client.submit(sample).first { completion in
+            if case .decided(let decision) = completion.result { decision.outcome != .refundExceeded } else { true }
+        }.map { "\($0.id) exceeds the amount of its payment, and was not rejected for that" }
+    }
+}
