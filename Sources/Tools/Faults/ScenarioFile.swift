@@ -26,8 +26,8 @@ package enum ScenarioFile {
             example: example)
         var scenario = Scenario(name: try name(try top.required("name")), about: about(text))
         if let value = top["cluster"] { scenario.cluster = try cluster(value) }
-        scenario.load =
-            try top["load"].map { value throws(ConfigurationError) in try load(value, defaults.load) } ?? defaults.load
+        scenario.load = defaults.load
+        if let value = top["load"] { scenario.load = try load(value, defaults.load) }
         let load = scenario.load
         if load.authorise == "always" || load.authorise == "mix" && load.mix == "clearing" { scenario.banks = .usual }
         if let value = top["banks"] { scenario.banks = try value.choice("banks") }
