@@ -44,8 +44,9 @@ final class Parties {
             scheduled = RunClock()
             try await start(Child(name: "settle", arguments: ["settle", "--follow"]))
         }
-        if let subscribers = scenario.subscribers { try await start(subscribers) }
         if let rate = scenario.gateways?.rate { try await gateways?.start(rate: rate) }
+        // The bureaus must know the banks of the gateways too.
+        if let subscribers = scenario.subscribers { try await start(subscribers) }
     }
 
     private func start(_ banks: Scenario.Banks) async throws {
@@ -123,7 +124,7 @@ final class Parties {
 
 extension Testbed {
     /// The certificates of so many service bureaus. Each one names its part of all participants, large and small ones.
-    package func bureaus(_ count: Int) throws -> [ClientIdentity] {
+    fileprivate func bureaus(_ count: Int) throws -> [ClientIdentity] {
         let generated = Population.generate(count: Self.participants).participants.map(\.id)
         let all = GatewayParticipants(workspace).now.union(generated).sorted()
         return try (0..<count).map { first in
