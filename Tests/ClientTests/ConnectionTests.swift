@@ -46,6 +46,34 @@ struct ConnectionTests {
         #expect(world.result(2) == .refused(.notLeader))
     }
 
+    @Test("the requests of one flush share a connection, and the next flush takes another one")
+    func oneWrite() {
+        var configuration = ClientConfiguration()
+        configuration.connections = 15
+        var world = World(configuration: configuration, after: 3)
+        var used: [ConnectionID] = []
+        for flush in UInt64(0)..<5 {
+            for sequence in UInt64(1)...10 { world.submit(flush * 10 + sequence) }
+            world.core.flush { connection, _ in used.append(connection) }
+        }
+        #expect(used.count == 5 && Set(used).count == 5)
+    }
+
+    @Test("a client ticks rarely while it is idle, and every millisecond while a request waits for a leader")
+    func tickInterval() {
+        var world = World(after: 3)
+        #expect(world.core.tickInterval == .milliseconds(100))
+        world.submit(1)
+        #expect(world.core.tickInterval == .milliseconds(10))
+        world.step(5)
+        #expect(world.isAccepted(1) && world.core.tickInterval == .milliseconds(100))
+        let leader = world.leader(of: 1)
+        world.lead(1, nil)
+        world.kill(leader)
+        for sequence in UInt64(2)...3 { world.submit(sequence) }
+        #expect(world.core.tickInterval == .milliseconds(1))
+    }
+
     @Test("requests use all connections to a leader")
     func spread() {
         var configuration = ClientConfiguration()

@@ -29,6 +29,7 @@ struct BankDesk {
 
     /// The number of responses that have not left, or have no result yet.
     var waiting: Int { queue.count + outbox.count }
+    var hasDelayedResponses: Bool { queue.count > 0 }
 
     // MARK: - Requests
 

@@ -71,11 +71,11 @@ final class BankEngine: ClientDriverOwner {
             if !output.completions.isEmpty { try desk.ended(output.completions, mayRepeat: phase != .draining) }
             if !output.calls.isEmpty { try signings.receive(output.calls) }
             guard !output.feeds.isEmpty else { return }
-            let now = milliseconds(Clocks.monotonic())
+            let (now, others) = (milliseconds(Clocks.monotonic()), configuration.leftOut())
             for (token, event) in output.feeds {
                 switch event {
                 case .refused(let refusal): end(.failure(ClientError.refused(refusal)))
-                case .received(let part): try receive(part, identity: Int(token), now)
+                case .received(let part): try receive(part, identity: Int(token), except: others, now)
                 }
             }
         } catch {
@@ -84,9 +84,10 @@ final class BankEngine: ClientDriverOwner {
         }
     }
 
-    private func receive(_ part: FeedPart, identity: Int, _ now: UInt64) throws(LoadError) {
+    private func receive(
+        _ part: FeedPart, identity: Int, except others: Set<ParticipantID>, _ now: UInt64
+    ) throws(LoadError) {
         guard phase == .subscribing || phase == .responding else { return }
-        let others = part.lines.isEmpty ? [] : configuration.leftOut()
         let lines = others.isEmpty ? part.lines : part.lines.filter { !others.contains($0.payment.authoriser ?? .none) }
         try desk.receive(lines, identity: identity, at: now)
         guard phase == .subscribing else { return }
@@ -97,6 +98,8 @@ final class BankEngine: ClientDriverOwner {
     }
 
     // MARK: - Loop iterations
+
+    var tickInterval: MonotonicTime.Span? { desk.hasDelayedResponses ? .milliseconds(1) : nil }
 
     func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
         guard phase != .ended else { return }

@@ -187,7 +187,6 @@ extension ClientCore {
         connections[connection].inflight += 1
         routes[Int(slab.entries[index].route)].inflight += 1
         connections[connection].inflightBytes += Int(slab.entries[index].bytes)
-        rotation &+= 1
         markDirty(connection)
     }
 

@@ -2,7 +2,17 @@ import ClearingModel
 import Wire
 
 extension ClientCore {
-    /// Lets time pass. Call it every few milliseconds, even if nothing else happens.
+    /// How long the next `tick` may wait. It may become shorter with every call that changes the client.
+    package var tickInterval: MonotonicTime.Span {
+        // A failover ends with a backoff.
+        if waitingRequests > 0 || streams.contains(where: { $0.connection == nil && !$0.isOver }) {
+            return .milliseconds(1)
+        }
+        // `followFeeds` takes a longer pause than `silence` for a stall.
+        return slab.used > 0 ? .milliseconds(10) : MonotonicTime.Span(nanoseconds: configuration.silence.nanoseconds * 2 / 3)
+    }
+
+    /// Lets time pass. Call it every `tickInterval`, even if nothing else happens.
     package mutating func tick(now: MonotonicTime, _ out: inout ClientOutput) {
         fired.removeAll(keepingCapacity: true)
         wheel.advance(to: now, &slab.entries, &fired)

@@ -45,7 +45,8 @@ package struct ClientCore {
     /// When `followFeeds` last ran.
     var feedsFollowedAt = MonotonicTime(0)
     var random: SeededRandom
-    /// Decides which of an identity's connections to a node is tried first.
+    /// Decides which of an identity's connections to a node is tried first. It changes with each flush, so
+    /// that the requests of one flush share a write.
     var rotation = 0
     /// Requests that wait in all lanes.
     package internal(set) var waitingRequests = 0
@@ -119,6 +120,7 @@ package struct ClientCore {
             body(connection, bytes.bytes)
         }
         dirty.removeAll(keepingCapacity: true)
+        rotation &+= 1
     }
 
     @inline(__always)

@@ -10,15 +10,21 @@ package protocol ClientDriverOwner: AnyObject {
     /// Called when requests have ended, or subscriptions have events. The driver empties `output` afterwards.
     func driver(_ driver: ClientDriver, ended output: ClientOutput)
     /// Called once in every loop iteration, before the driver sends. The owner can submit more requests here. `isTick`
-    /// is true in the iteration that comes every millisecond. All other iterations follow received data.
+    /// is true in the iterations that a timer starts. All other iterations follow received data.
     func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool)
+    /// The longest time that the owner can wait for the next tick; `nil` = as long as the core can.
+    var tickInterval: MonotonicTime.Span? { get }
+}
+
+extension ClientDriverOwner {
+    package var tickInterval: MonotonicTime.Span? { nil }
 }
 
 /// Connects a `ClientCore` to sockets, TLS and a clock. Everything runs on one event loop.
 ///
 /// The driver runs an iteration after it has received data. It passes the results to the owner, and the owner submits
 /// more requests. Then the driver sends all new requests, with one write for each connection.
-package final class ClientDriver {
+package final class ClientDriver: NIOScheduledCallbackHandler {
     package private(set) var core: ClientCore
     package let loop: any EventLoop
     private var out = ClientOutput()
@@ -32,6 +38,8 @@ package final class ClientDriver {
     private var undialled: [ConnectionID] = []
     private static let dialsOfNode = 32
     private var isIterationScheduled = false
+    private var tickedAt = MonotonicTime(0)
+    private var nextTick: (due: MonotonicTime, timer: NIOScheduledCallback)?
     private var isClosed = false
     /// The reasons why connections ended or were refused, as text. Each is listed once, the newest last.
     package private(set) var errors: [String] = []
@@ -116,11 +124,23 @@ package final class ClientDriver {
 
     private func tick() {
         guard !isClosed else { return }
-        if !isPaused { core.tick(now: Clocks.monotonic(), &out) }
+        (tickedAt, nextTick) = (Clocks.monotonic(), nil)
+        if !isPaused { core.tick(now: tickedAt, &out) }
         iterate(isTick: true)
-        let driver = NIOLoopBound(self, eventLoop: loop)
-        loop.scheduleTask(in: .milliseconds(1)) { driver.value.tick() }
     }
+
+    /// Sets the timer of the next tick, unless an earlier one is set.
+    private func scheduleTick() {
+        let due = tickedAt + min(core.tickInterval, owner?.tickInterval ?? .seconds(1))
+        if let nextTick, nextTick.due <= due { return }
+        nextTick?.timer.cancel()
+        // Without a pause, NIO would not come to its sockets.
+        let wait = TimeAmount.nanoseconds(Int64(max((due - Clocks.monotonic()).nanoseconds, 200_000)))
+        // It fails only while the event loop ends.
+        nextTick = try? (due, loop.assumeIsolated().scheduleCallback(in: wait, handler: self))
+    }
+
+    package func handleScheduledCallback(eventLoop: some EventLoop) { tick() }
 
     /// Runs an iteration after all ready sockets have been read.
     package func scheduleIteration() {
@@ -145,6 +165,7 @@ package final class ClientDriver {
             written.append(link)
         }
         for link in written { link.flush() }
+        scheduleTick()
     }
 
     /// Carries out the core's actions and passes results to the owner. Both can cause new ones, so this repeats.

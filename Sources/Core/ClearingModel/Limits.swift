@@ -119,18 +119,19 @@ public enum Limits {
     public static let maximumInflightBytes = 16 << 20
     /// Bytes of recent entries that a replica keeps in memory for its followers.
     public static let entryCacheBytes = 32 << 20
-    /// A leader closes no further entry while this many of its entries are uncommitted.
-    public static let maximumUncommittedEntries = 16
-    /// While a leader has this many entries that are not applied yet, its next entry stays open and grows.
-    public static let pipelineDepth = 2
-    /// While payments of a shard arrive one by one, its leader closes an entry only this often. Each entry costs every
-    /// replica a write and several messages, so larger entries leave more time for everything else.
-    ///
-    /// An entry with `worthwhileRecords` is closed earlier. The leader also does not wait if the entry before had fewer
-    /// than `fewRecords`: then a CPU core is probably free.
-    public static let entryInterval = MonotonicTime.Span.milliseconds(4)
-    public static let worthwhileRecords = 128
-    public static let fewRecords = 16
+    /// A leader closes no further entry while this many of its entries are uncommitted. With an entry in every tick,
+    /// they last for the longest round trip of `cityDistance`.
+    public static let maximumUncommittedEntries = 64
+    /// Changes and window operations that wait for the directory's log.
+    public static let directoryCommands = 16
+    /// The time between two ticks of a node. An idle node ticks less often.
+    public static let tickInterval = MonotonicTime.Span.milliseconds(4)
+    public static let idleTickInterval = MonotonicTime.Span.milliseconds(25)
+    /// A round of a loaded node ends at once with `roundRecords`, at a tick with `tickRecords`, and after `roundTicks`
+    /// with fewer (see `Batching`).
+    public static let roundRecords: UInt64 = 512
+    public static let tickRecords: UInt64 = 32
+    public static let roundTicks = 4
     public static let preferredLeaderStable = MonotonicTime.Span.seconds(10)
     public static let leadershipTransferTimeout = MonotonicTime.Span.milliseconds(300)
     public static let leaderSyncWarning = MonotonicTime.Span.milliseconds(500)
@@ -167,7 +168,8 @@ public enum Limits {
     public static let diskReserveBytes = 1 << 30
 
     // Credits and business days
-    public static let flushInterval = MonotonicTime.Span.milliseconds(5)
+    /// A shard closes its credit batches at most this often. Their number grows with the square of the shards.
+    public static let flushInterval = MonotonicTime.Span.milliseconds(20)
     /// When a shard has logged nothing for this long, it logs waiting confirmations in an entry of their own.
     public static let confirmationInterval = MonotonicTime.Span.milliseconds(50)
     public static let maximumUnconfirmedBatches = 8
@@ -193,6 +195,8 @@ public enum Limits {
         precondition(maximumAccounts >= maximumShards * 3_000)
         // A confirmation must arrive before its batch is sent again.
         precondition(confirmationInterval * 2 <= creditResendInterval)
+        precondition(tickInterval * UInt64(maximumUncommittedEntries) > .milliseconds(2) * UInt64(cityDistance.upperBound))
+        precondition(maximumUncommittedEntries <= maximumInflightEntries)
         precondition(heartbeatInterval * 4 <= electionTimeoutMinimum)
         precondition(electionTimeoutMinimum < electionTimeoutMaximum)
         precondition(heartbeatInterval * 2 < minimumTimeout && minimumTimeout < electionTimeoutMinimum)

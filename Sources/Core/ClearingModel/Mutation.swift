@@ -72,6 +72,8 @@
         case forgetBlocks
         /// An account that may not be paid is paid. The audit's model agrees.
         case payBlockedAccount
+        /// A leader proposes entries however many records are in flight.
+        case overfillPipeline
 
         /// The bug that this process contains. Set it once, before anything else runs.
         nonisolated(unsafe) public static var active: Mutation?

@@ -9,6 +9,10 @@ public struct MonotonicTime: Identifier {
     @inlinable public static func - (a: MonotonicTime, b: MonotonicTime) -> Span {
         Span(nanoseconds: a.rawValue > b.rawValue ? a.rawValue - b.rawValue : 0)
     }
+    /// The first later time that is a multiple of `span`.
+    @inlinable public func next(multipleOf span: Span) -> MonotonicTime {
+        MonotonicTime(rawValue: (rawValue / span.nanoseconds + 1) * span.nanoseconds)
+    }
 
     public struct Span: Hashable, Comparable, Sendable {
         public var nanoseconds: UInt64

@@ -22,7 +22,9 @@ package struct ResourceInspection: Hashable, Sendable {
     package var unsyncedBytes = 0
     package var cachedBytes = 0
     package var queuedRecords = 0
-    package var proposedEntries = 0
+    /// Records that were in flight when a leader proposed its newest entry, and still are. And the limit for them.
+    package var pipelinedRecords = 0
+    package var pipelineRecords = 1
     package var uncommittedEntries = 0
     package var waitingBatches = 0
     package var unconfirmedBatches = 0
@@ -112,6 +114,7 @@ extension Engine {
         var found = ResourceInspection(
             unsyncedBytes: log.unsyncedBytes, recordInquiries: duplicateCheck.inquiries.count,
             originalReads: duplicateCheck.readCount, reads: queries.ids.used, groups: groups.all.count)
+        found.pipelineRecords = configuration.pipelineRecords
         for group in groups.all {
             found.cachedBytes = max(found.cachedBytes, group.raft.cachedBytes)
             found.uncommittedEntries = max(found.uncommittedEntries, group.raft.inspectProposals())
@@ -119,7 +122,8 @@ extension Engine {
         }
         for shard in groups.clearing {
             found.queuedRecords = max(found.queuedRecords, shard.queuedRecords)
-            found.proposedEntries = max(found.proposedEntries, shard.proposed.count)
+            let newest = shard.proposed.last?.entry.records ?? 0
+            found.pipelinedRecords = max(found.pipelinedRecords, shard.proposedRecords - newest)
             found.openDays = max(found.openDays, shard.ledger.openDays.count)
             for stream in shard.incoming { found.waitingBatches = max(found.waitingBatches, stream.waiting.count) }
             for destination in 1..<shard.outgoing.count {

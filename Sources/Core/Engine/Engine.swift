@@ -39,6 +39,9 @@ package final class Engine {
     var phase = Phase.starting
     /// The number of this loop iteration.
     private(set) var iteration: UInt64 = 1
+    /// Whether `tick` was called in this loop iteration.
+    private var isTick = false
+    private(set) var batching = Batching()
     var random: SeededRandom
     private var nextToken: UInt64 = 1
     /// Key for the hashes that link credit batches to each other.
@@ -65,7 +68,7 @@ package final class Engine {
     /// Effects that the last called Raft replica has returned.
     var raftEffects = DoubleBuffer<RaftEffect>()
     var persists = PendingPersists()
-    /// Credit messages to shards that this node leads itself. They are delivered at the end of the loop iteration.
+    /// Credit messages to shards that this node leads itself. They are delivered at the end of the round.
     var loopback = DoubleBuffer<CreditMessage>()
 
     // Other nodes and clients.
@@ -142,7 +145,7 @@ package final class Engine {
         drainLogEvents()
     }
 
-    /// Handles timeouts. Call this function every few milliseconds, after the sockets of the loop iteration have been
+    /// Handles timeouts. Call this function every `tickInterval`, after the sockets of the loop iteration have been
     /// read. The engine detects failed peers from the messages that it has read. So if the event loop was blocked,
     /// healthy peers do not look silent.
     ///
@@ -156,6 +159,7 @@ package final class Engine {
             return housekeeping.awaitRoom(in: self)
         }
         guard phase == .running || phase == .stopping else { return }
+        isTick = true
         if hasReadSockets { suspectSilentPeers() }
         let syncAge = persists.age(now: now)
         for group in groups.all {
@@ -164,7 +168,6 @@ package final class Engine {
                 if !hasReadSockets { $0.holdFailureDetection(now) }
                 $0.tick(now: now, wall: self.wall, &$1)
                 $0.logSyncAge(age, now: now, &$1)
-                $0.broadcastCommit(&$1)
             }
             if group.postponed.isDue(now) { refusePostponed(group) }
         }
@@ -190,10 +193,25 @@ package final class Engine {
         iteration += 1
         guard phase == .running || phase == .stopping else { return }
         drainLogEvents()
-        for group in groups.all where group.applied < group.commit { apply(group) }
-        for shard in groups.clearing where !shard.isQuiet { shard.proposeIfDue(now: now, in: self) }
-        for shard in groups.clearing where !shard.isQuiet { shard.sendCredits(now: now, in: self) }
-        deliverLoopback()
+        for group in groups.all where group.applied < group.commit {
+            batching.noteWork(now)
+            apply(group)
+        }
+        let endsRound = batching.endsRound(
+            now: now, isTick: isTick, records: metrics.submittedRecords,
+            hasUndecided: groups.clearing.contains { $0.queuedRecords > 0 })
+        if endsRound {
+            for shard in groups.clearing where !shard.isQuiet { shard.sendCredits(now: now, in: self) }
+            deliverLoopback()
+        }
+        for shard in groups.clearing where !shard.isQuiet {
+            shard.proposeIfDue(now: now, endsRound: endsRound, in: self)
+        }
+        // After the proposals, because a new entry carries the commit index too.
+        if isTick, endsRound {
+            for group in groups.all where group.isLeader { raft(of: group) { $0.broadcastCommit(&$1) } }
+        }
+        isTick = false
         drainLogEvents()
         snapshotReceiver.finish(in: self)
         writeCheckpoints()

@@ -18,6 +18,9 @@ package struct EngineConfiguration: Sendable {
     /// The maximum number of records in an entry. A single request may exceed it. Tests use a small value, so that
     /// entries must wait for the pipeline.
     package var entryRecords = Limits.maximumRecords
+    /// While a leader has this many records in flight, its next entry stays open and grows. Two full entries last for
+    /// 250,000 records a second at a round trip of 60 ms.
+    var pipelineRecords: Int { 2 * entryRecords }
     /// How long a restart of credits waits for the confirmation of what is in flight. Some tests do not wait.
     package var creditRestartWait = MonotonicTime.Span.seconds(1)
     /// Number of snapshot bytes in one frame.

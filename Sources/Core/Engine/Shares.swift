@@ -50,7 +50,7 @@ extension Engine {
             ("repeated_payments", duplicateCheck.repeats.fill),
             ("disk_reads", Double(duplicateCheck.readCount) / Double(Limits.originalReads)),
             ("audiences", subscriptions.audiences.shares.fill),
-            ("directory_commands", Double(directory?.waiting.count ?? 0) / Double(Limits.maximumUncommittedEntries)),
+            ("directory_commands", Double(directory?.waiting.count ?? 0) / Double(Limits.directoryCommands)),
         ]
     }
 }

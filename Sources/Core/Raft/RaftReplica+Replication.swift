@@ -57,10 +57,7 @@ extension RaftReplica {
     }
 
     /// Heartbeats leave at multiples of the interval, so that the heartbeats of all groups of a node leave together.
-    private mutating func scheduleHeartbeat() {
-        let interval = Limits.heartbeatInterval.nanoseconds
-        heartbeatDue = MonotonicTime((now.rawValue / interval + 1) * interval)
-    }
+    private mutating func scheduleHeartbeat() { heartbeatDue = now.next(multipleOf: Limits.heartbeatInterval) }
 
     /// CheckQuorum: a leader that does not hear from a quorum may have been replaced long ago. Even a recovering
     /// replica may have helped: it may have forgotten its vote for the new leader. So recovering replicas do not count

@@ -15,8 +15,8 @@ public struct OutputQueue {
     private var closed: [Part] = []
     private var closedBytes = 0
     @usableFromInline var open = WireWriter()
-    /// First capacity of the buffer. Most frames are small, so the buffer usually needs only one allocation.
-    @usableFromInline static let firstBytes = 480
+    /// First capacity of the buffer. It follows the size of the last one, so a buffer usually needs one allocation.
+    @usableFromInline var firstBytes = 480
     private static let smallSlab = 1_024
 
     public init() {}
@@ -26,7 +26,7 @@ public struct OutputQueue {
 
     @inlinable
     public mutating func write(_ body: (inout WireWriter) -> Void) {
-        if open.count == 0 { open.bytes.reserveCapacity(Self.firstBytes) }
+        if open.count == 0 { open.bytes.reserveCapacity(firstBytes) }
         body(&open)
     }
 
@@ -54,6 +54,7 @@ public struct OutputQueue {
         guard open.count > 0 else { return }
         closed.append(.bytes(open.bytes))
         closedBytes += open.count
+        firstBytes = min(max(open.count + open.count / 4, firstBytes / 2, 480), 64 << 10)
         open = WireWriter()
     }
 }

@@ -184,12 +184,7 @@ extension ClearingNode {
             dial.connector.want()
         }
         let node = NIOLoopBound(self, eventLoop: loop)
-        timers = [
-            loop.scheduleRepeatedTask(initialDelay: .milliseconds(5), delay: .milliseconds(5)) { _ in
-                node.value.tick()
-            },
-            loop.scheduleRepeatedTask(initialDelay: .seconds(0), delay: .seconds(1)) { _ in node.value.findCallers() },
-        ]
+        lookUps = loop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in node.value.findCallers() }
         log.write(
             .started,
             [
@@ -211,7 +206,8 @@ extension ClearingNode {
 
     /// Closes all sockets and stops the timers.
     func close() {
-        for timer in timers { timer.cancel() }
+        lookUps?.cancel()
+        nextTick?.timer.cancel()
         listener?.close()
         for server in pageServers { server.close() }
         for dial in dials { dial.connector.unwant() }

@@ -15,7 +15,7 @@ import Wire
 /// ```
 /// In each loop iteration, NIO reads every socket that is ready, and then `endIteration` runs once. All code of this
 /// class runs on the event loop.
-package final class ClearingNode {
+package final class ClearingNode: NIOScheduledCallbackHandler {
     let configuration: NodeConfiguration
     let loop: any EventLoop
     let log: EventLog
@@ -37,7 +37,7 @@ package final class ClearingNode {
     private var iterationEnded = MonotonicTime(0)
     /// True while the node itself works, and not the event loop.
     private var isInIteration = false
-    /// The timer ends an iteration every 5 ms, if the loop comes to it.
+    /// A tick ends an iteration every few milliseconds, if the loop comes to it.
     private static let longIteration = MonotonicTime.Span.milliseconds(10)
     var listener: Listener?
     /// Has the node's certificate.
@@ -47,8 +47,10 @@ package final class ClearingNode {
     var pageServers: [AdminServer] = []
     /// The last `/metrics` of the metrics address.
     var publicMetrics: (page: HTTPResponse, madeAt: MonotonicTime)?
-    /// The timers of `tick` and `findCallers`.
-    var timers: [RepeatedTask] = []
+    /// The timer of `findCallers`.
+    var lookUps: RepeatedTask?
+    /// The timer of the next `tick`.
+    private(set) var nextTick: (due: MonotonicTime, timer: NIOScheduledCallback)?
     /// One for each other node.
     var dials: [Dial] = []
     /// The active injected faults, and what they did on connections that have ended.
@@ -93,6 +95,22 @@ package final class ClearingNode {
         self.disks = disks
         engine.start()
         carryOut(engine.takeEffects())
+        scheduleTick(after: clock.monotonic)
+    }
+
+    /// Sets the timer of the next tick, unless an earlier one is set.
+    private func scheduleTick(after now: MonotonicTime) {
+        let due = now.next(multipleOf: engine.tickInterval)
+        if let nextTick, nextTick.due <= due { return }
+        nextTick?.timer.cancel()
+        let wait = TimeAmount.nanoseconds(Int64((due - now).nanoseconds))
+        // It fails only while the event loop ends.
+        nextTick = try? (due, loop.assumeIsolated().scheduleCallback(in: wait, handler: self))
+    }
+
+    package func handleScheduledCallback(eventLoop: some EventLoop) {
+        nextTick = nil
+        tick()
     }
 
     /// Runs `endIteration` after all ready sockets have been read.
@@ -130,6 +148,7 @@ package final class ClearingNode {
         longestIteration.ended(now: end)
         iterationEnded = end
         scheduler.endIteration()
+        if !isEnding { scheduleTick(after: end) }
         if !scheduler.nobodyWaits { scheduleNextIteration() }
     }
 
@@ -142,8 +161,8 @@ package final class ClearingNode {
         loop.scheduleTask(in: .microseconds(200)) { node.value.endScheduledIteration() }
     }
 
-    /// The timer calls this every 5 ms. The loop has then read all ready sockets in this pass.
-    func tick(hasReadSockets: Bool = true) {
+    /// The timer calls this. The loop has then read all ready sockets in this pass.
+    private func tick(hasReadSockets: Bool = true) {
         isInIteration = true
         defer { isInIteration = false }
         limitClientMemory()

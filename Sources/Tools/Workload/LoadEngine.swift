@@ -126,6 +126,8 @@ final class LoadEngine: ClientDriverOwner {
 
     // MARK: - Loop iterations
 
+    let tickInterval: MonotonicTime.Span? = .milliseconds(1)
+
     func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
         acceptances?.turn(now)
         if banksAuthorise, isTick { endOverdue(now) }

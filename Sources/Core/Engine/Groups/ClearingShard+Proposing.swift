@@ -2,13 +2,13 @@ import ClearingModel
 
 /// How a leader closes its open entry and proposes it to Raft.
 ///
-/// If few payments arrive, the leader closes the entry at the end of the loop iteration in which the payment arrived.
-/// If more arrive, it closes an entry every few milliseconds (`Limits.entryInterval`). Under heavy load it also waits
-/// while `Limits.pipelineDepth` entries are in flight, and the open entry grows to thousands of payments.
+/// The leader closes the entry at the end of a round (`Batching`). It does not wait for the entries in flight, so a
+/// payment takes one round trip, however long that is. Only if they have the records of two full entries, the open entry
+/// waits, and grows to thousands of payments.
 ///
-/// Sections (credit batches, markers) go into the same entries as payments. Without payments they wait for at most
-/// `Limits.flushInterval`, and then get an entry of their own. So do new settlement windows, which an entry names in
-/// its header.
+/// Sections (credit batches, markers) go into the same entries as payments. Without payments, credits wait for at most
+/// `Limits.flushInterval`, and then get an entry of their own. New settlement windows, which an entry names in its
+/// header, get one in the next round.
 ///
 /// With little load, the number of entries matters, because each entry costs every replica a write and a sync. A
 /// payment from one shard to another takes two entries. The first entry contains the payment, and its flush mark closes
@@ -18,25 +18,29 @@ extension ClearingShard {
     /// Whether another entry may be proposed now. Also false while the leader transfers its leadership, or while its
     /// clock is unverified. Entries then wait.
     private func pipelineHasRoom(in engine: Engine) -> Bool {
-        proposed.count < Limits.pipelineDepth && group.mayPropose(in: engine)
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .overfillPipeline { return group.mayPropose(in: engine) }
+        #endif
+        return proposedRecords < engine.configuration.pipelineRecords && group.mayPropose(in: engine)
     }
 
-    private func isOpenEntryDue(_ now: MonotonicTime) -> Bool {
-        let age = now - lastProposal
-        if open.records == 0 { return age >= Limits.flushInterval }
-        return age >= Limits.entryInterval || lastRecords < Limits.fewRecords
-            || open.records >= Limits.worthwhileRecords
+    /// Whether the open entry has only credits to wait for, and may still find payments to join.
+    private func awaitsPayments(_ now: MonotonicTime, in engine: Engine) -> Bool {
+        open.records == 0 && now - lastProposal < Limits.flushInterval && waitingUpdate == nil && waitingMarkers.isEmpty
+            && !isBehind(engine.windows)
     }
 
     /// Proposes the closed entries, and then the open entry if it is due. Called at the end of every loop iteration.
-    func proposeIfDue(now: MonotonicTime, in engine: Engine) {
+    func proposeIfDue(now: MonotonicTime, endsRound: Bool, in engine: Engine) {
+        if endsRound, !awaitsPayments(now, in: engine) { isOpenEntryDue = true }
         // The limit for unsynced bytes applies to all shards of the node together.
         guard isReady, engine.unsyncedBytes < Limits.maximumUnsyncedBytes else { return }
         while !closed.isEmpty {
             guard isReady, pipelineHasRoom(in: engine) else { return }
             proposeFirst(now: now, in: engine)
         }
-        guard isReady, isOpenEntryDue(now), pipelineHasRoom(in: engine) else { return }
+        guard isReady, isOpenEntryDue, pipelineHasRoom(in: engine) else { return }
+        isOpenEntryDue = false
         // On a full disk, the leader still decides the payments that it has accepted. Credits and markers wait until
         // the disk has room or another node leads.
         if !engine.isDiskFull { addWaitingSections(in: engine) }
@@ -53,8 +57,10 @@ extension ClearingShard {
         // first entry after a cut-off also notifies the other shards that no more credits of the last window follow.
         let isRestarting = awaitsRestart
         if isRestarting { addRestarts(now: now) }
-        if !isRestarting, now - lastFlush >= Limits.flushInterval,
-            open.records > 0 || isBehind(engine.windows) || ledger.hasClosableCredits || owesTime(in: engine)
+        if !isRestarting,
+            isBehind(engine.windows)
+                || now - lastFlush >= Limits.flushInterval
+                    && (open.records > 0 || ledger.hasClosableCredits || owesTime(in: engine))
         {
             open.flush = true
             lastFlush = now
@@ -115,6 +121,5 @@ extension ClearingShard {
         let entry = closed.removeFirst().entry
         proposed.append((index, term, entry))
         lastProposal = now
-        lastRecords = entry.records
     }
 }

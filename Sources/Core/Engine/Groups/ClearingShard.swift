@@ -23,9 +23,10 @@ final class ClearingShard {
     var timeouts = TimeoutClock(.zero, appliedAt: .zero)
     /// When this replica has applied its last entry; `nil` = its state is from a checkpoint or a snapshot.
     private var appliedAt: MonotonicTime?
-    /// When the last entry was proposed, and how many records it had.
+    var proposedRecords: Int { proposed.reduce(0) { $0 + $1.entry.records } }
+    /// Whether a round has ended since the open entry was last closed. The entry then waits only for the pipeline.
+    var isOpenEntryDue = false
     var lastProposal = MonotonicTime(0)
-    var lastRecords = 0
     var lastFlush = MonotonicTime(0)
     var outgoing: [OutgoingStream]
     var incoming: [IncomingStream]
@@ -132,7 +133,7 @@ final class ClearingShard {
         for dropped in closed { timeouts.takeBack(dropped.entry.timeShift) }
         closed.removeAll()
         open = OpenEntry()
-        queuedRecords = proposed.reduce(0) { $0 + $1.entry.records }
+        queuedRecords = proposedRecords
         forgetStaged()
     }
 

@@ -142,7 +142,7 @@ extension Engine {
         if refusesForDate(reply, directory.group) { return false }
         // A settlement agent may repeat its commands without end. Half of the slots stay for operators.
         let isOperator = connections[reply.connection]?.authority.operatorName != nil
-        guard directory.waiting.count < Limits.maximumUncommittedEntries / (isOperator ? 1 : 2),
+        guard directory.waiting.count < Limits.directoryCommands / (isOperator ? 1 : 2),
             directory.group.mayPropose(in: self)
         else { return refused(.overloaded) }
         var builder = EntryBuilder()

@@ -37,7 +37,12 @@ struct OpenEntry: ~Copyable {
 
     /// Seals the entry and returns its bytes. Afterwards this entry is empty and can be filled again.
     mutating func seal(_ sequence: inout EntrySequence, wall: WallTime, timeShift: Int64) -> Slab {
-        defer { (requests, flush) = ([], false) }
+        defer {
+            // The next entry is likely to have as many requests as this one.
+            let count = requests.count
+            (requests, flush) = ([], false)
+            requests.reserveCapacity(count + count / 4)
+        }
         return sequence.seal(&builder, wall: wall, flush: flush, timeShift: timeShift)
     }
 }

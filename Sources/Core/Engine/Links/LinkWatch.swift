@@ -6,7 +6,10 @@ struct LinkWatch {
     private var noticesSentAt: MonotonicTime?
     private var suspectAfter = MonotonicTime(0)
 
-    func isDue(_ now: MonotonicTime) -> Bool { noticesSentAt.map { now - $0 >= Limits.heartbeatInterval } ?? true }
+    /// Notices leave at multiples of the interval, together with Raft's heartbeats.
+    func isDue(_ now: MonotonicTime) -> Bool {
+        noticesSentAt.map { now >= $0.next(multipleOf: Limits.heartbeatInterval) } ?? true
+    }
 
     mutating func noticesSent(_ now: MonotonicTime) { noticesSentAt = now }
 

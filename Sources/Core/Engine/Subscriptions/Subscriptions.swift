@@ -13,10 +13,6 @@ import Wire
 ///                         └──▶ lines ──▶ one frame for each feed ◀──────┘
 /// ```
 final class Subscriptions {
-    /// New payments wait for others at most this long, so that fewer frames are needed.
-    private static let pace = MonotonicTime.Span.milliseconds(6)
-    /// Each frame costs CPU time at both ends. With more feeds to notify, the pause after a round is longer.
-    private static let paceOfFrame = MonotonicTime.Span(nanoseconds: 300_000)
     /// How often each feed sends a heartbeat with its cursor.
     private static let beat = MonotonicTime.Span.seconds(1)
     /// A replica that has heard no leader or no quorum for this long leaves its subscribers to others. It is longer
@@ -26,8 +22,6 @@ final class Subscriptions {
     private(set) var audiences: Audiences
     /// The live feeds that have lines for the next frame.
     private var changed = DoubleBuffer<Feed>()
-    /// The next frames with new payments leave no earlier.
-    private var nextSendAt = MonotonicTime(0)
     /// Every feed, and when its next heartbeat is due. Ended feeds leave at that time.
     private var beats = Deque<(feed: Feed, due: MonotonicTime)>()
     /// Connections whose other side has not taken all output yet, and those with stalled feeds.
@@ -41,6 +35,9 @@ final class Subscriptions {
     var past: PastEntries?
 
     init(secret: ClusterSecret) { audiences = Audiences(secret) }
+
+    /// Whether the next tick has work for subscribers that are behind.
+    var hasBacklog: Bool { !late.isEmpty || isReading || past != nil || !slow.isEmpty }
 
     // MARK: Requests
 
@@ -162,12 +159,10 @@ final class Subscriptions {
 
     // MARK: Output
 
-    /// Sends what the live feeds have collected: in the loop iteration that has applied it, or with others some ms
-    /// later. Runs at the end of every loop iteration.
+    /// Sends what the live feeds have collected. Runs at the end of every loop iteration.
     func sendNotifications(in engine: Engine) {
-        guard !changed.isEmpty, engine.now >= nextSendAt else { return }
+        guard !changed.isEmpty else { return }
         let feeds = changed.take()
-        nextSendAt = engine.now + min(Self.pace, Self.paceOfFrame * UInt64(feeds.count))
         for feed in feeds where feed.state == .live && feed.hasNotifications {
             send(feed, next: feed.shard.ledger.nextOrdinal, in: engine)
         }

@@ -199,13 +199,23 @@ extension World {
         if simulatedOperator.isRestoring, simulatedOperator.changes.isEmpty, simulatedOperator.random.oneIn(5) {
             simulatedOperator.changes.append(.participant(simulatedOperator.anyone()))
         }
-        if simulatedOperator.isChanging, parameters.restartsCredits, simulatedOperator.random.oneIn(10) {
+        if simulatedOperator.isChanging, parameters.restartsCredits, simulatedOperator.random.oneIn(10) || windowWaits {
             orderRestartOfCredits()
         }
         for machine in machines where machine.rejoining { takeIn(machine) }
         // The operator knows the true date. So this helps after an outage of days, and not if the clocks are wrong.
         for shard in machines.flatMap({ $0.engine?.shardsAwaitingDate ?? [] }) {
             order(OperateRequest(.confirmDate(shard: shard, today: day)))
+        }
+    }
+
+    /// Whether a leader has not closed a window that has ended. A restart of credits then meets several windows.
+    private var windowWaits: Bool {
+        machines.compactMap(\.engine).contains { engine in
+            (0..<engine.inspectedGroups).map(engine.inspectGroup).contains {
+                $0.raft.role == .leader && !$0.shard.isDirectory
+                    && engine.closedThrough(in: $0.shard).next < engine.windows.open
+            }
         }
     }
 

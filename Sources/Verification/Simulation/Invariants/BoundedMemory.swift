@@ -10,7 +10,9 @@ struct BoundedMemory: Invariant {
     mutating func holds(_ replica: ReplicaID, _ found: ResourceInspection) -> String? {
         tally.checks += 1
         // A leader checks the limit before it proposes; a follower accepts what the leader sends.
-        let perGroup = Limits.maximumInflightBytes + Limits.maximumUncommittedEntries * Limits.maximumEntryBytes
+        let perGroup =
+            Limits.maximumInflightBytes + 3 * Limits.maximumEntryBytes
+            + Limits.maximumUncommittedEntries * Limits.maximumSectionBytes
         let bounds: [(name: String, found: Int, bound: Int)] = [
             ("unsynced bytes", found.unsyncedBytes, Limits.maximumUnsyncedBytes + found.groups * perGroup),
             (
@@ -18,9 +20,9 @@ struct BoundedMemory: Invariant {
                 Limits.entryCacheBytes + Limits.maximumUnsyncedBytes + perGroup
             ),
             ("queued records of a shard", found.queuedRecords, Limits.shardQueueRecords),
-            ("proposed entries of a shard", found.proposedEntries, Limits.pipelineDepth),
+            ("records in flight before a leader's newest entry", found.pipelinedRecords, found.pipelineRecords - 1),
             // Each leader that could not commit leaves the first entry of its term in the log.
-            ("uncommitted entries of a leader", found.uncommittedEntries, Limits.maximumUncommittedEntries * 16),
+            ("uncommitted entries of a leader", found.uncommittedEntries, Limits.maximumUncommittedEntries + 240),
             ("waiting credit batches of a stream", found.waitingBatches, Limits.maximumUnconfirmedBatches),
             ("unconfirmed credit batches of a stream", found.unconfirmedBatches, Limits.maximumUnconfirmedBatches),
             ("open days", found.openDays, Limits.maximumOpenDays),

@@ -22,7 +22,7 @@ package struct WorldParameters: Sendable {
     package var sites: [(city: String, dataCentre: String)] = []
 
     // Time, in microseconds
-    var tick: UInt64 = 5_000
+    var tick: UInt64 = 4_000
     var iteration: UInt64 = 100
     var latency: UInt64 = 300
     var jitter: UInt64 = 300
@@ -97,7 +97,7 @@ package struct WorldParameters: Sendable {
         it.participants = Int(8 + random.below(60))
         let rates: [Int] = it.nodes * it.shards > 24 ? [5, 10, 25] : [5, 20, 50, 100, 250]
         it.rate = random.pick(rates)
-        it.tick = random.pick([5_000, 5_000, 7_000, 10_000])
+        it.tick = random.pick([4_000, 5_000, 7_000, 10_000])
         it.iteration = random.pick([20, 100, 100, 500])
         it.latency = random.pick([100, 300, 300, 1_000, 5_000])
         it.jitter = random.pick([50, 300, 1_000, 5_000])

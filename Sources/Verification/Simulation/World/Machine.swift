@@ -16,6 +16,8 @@ final class Machine {
     /// Number of the process on this node. Events for an earlier process are dropped.
     var life = 0
     var isIterationScheduled = false
+    /// When the next tick is due. Events for a tick that was brought forward are dropped.
+    var nextTick = UInt64.max
     /// The wires of the present process with their connections, and which side the node is. There are only a few.
     var wires: [(connection: ConnectionID, wire: Int, side: Int)] = []
 

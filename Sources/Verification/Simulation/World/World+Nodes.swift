@@ -13,6 +13,7 @@ extension World {
         machine.mayDistrustClock = sleptAt != nil || startError != 0
         machine.drain = nil
         machine.isIterationScheduled = false
+        machine.nextTick = .max
         machine.lanes = [DiskLane(), DiskLane(), DiskLane()]
         let seed = parameters.seed &* 31 &+ UInt64(machine.position) &* 1_000_003 &+ UInt64(machine.life)
         var secretRandom = SeededRandom(seed: seed ^ 0x5EC2E7)
@@ -34,7 +35,7 @@ extension World {
         checker.started(machine.replica, engine: engine, disk: machine.disk)
         engine.start()
         carryOut(engine.takeEffects(), of: machine)
-        queue.push(.tick(node: machine.position, life: machine.life), at: now + parameters.tick)
+        scheduleTick(machine)
         for (index, link) in links.enumerated() where link.second == machine.position { redial(index, after: 1_000) }
     }
 
@@ -106,8 +107,17 @@ extension World {
         queue.push(.iteration(node: machine.position, life: machine.life), at: at)
     }
 
+    /// Sets the time of the next tick, unless an earlier one is set. A world's ticks may be later than the engine wants.
+    private func scheduleTick(_ machine: Machine) {
+        guard let engine = machine.engine else { return }
+        let due = now + max(engine.tickInterval.nanoseconds / 1_000, parameters.tick * machine.slowness)
+        guard due < machine.nextTick else { return }
+        machine.nextTick = due
+        queue.push(.tick(node: machine.position, life: machine.life), at: due)
+    }
+
     func tick(_ machine: Machine, _ life: Int) {
-        guard machine.life == life, let engine = machine.engine else { return }
+        guard machine.life == life, let engine = machine.engine, now >= machine.nextTick else { return }
         if now < machine.pausedUntil {
             // A real process reads its sockets before it checks timeouts. So the tick comes just after the packets
             // that have waited for the end of the pause.
@@ -119,7 +129,8 @@ extension World {
         noteSlowReaders(of: machine)
         engine.tick(now: monotonic, wall: wall)
         scheduleIteration(machine)
-        queue.push(.tick(node: machine.position, life: life), at: now + parameters.tick * machine.slowness)
+        machine.nextTick = .max
+        scheduleTick(machine)
     }
 
     func iteration(_ machine: Machine, _ life: Int) {
@@ -135,7 +146,7 @@ extension World {
         let effects = engine.takeEffects()
         carryOut(effects, of: machine)
         engine.reuse(effects)
-        if strikes(machine, .iteration) { return }
+        if !strikes(machine, .iteration) { scheduleTick(machine) }
     }
 
     /// Whether a planned crash happens at this point. If so, the process has ended when this returns.
