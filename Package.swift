@@ -131,13 +131,13 @@ let package = Package(
                 "AsyncAlgorithms", "ServiceLifecycle", "Subprocess", "SystemPackage",
             ]),
         library("Tools/Admin", ["LocalCluster"]),
-        library("Tools/Console", ["Embedded", "LocalCluster", "Reports"]),
-        library("Tools/Experiments", ["Audit", "Embedded", "LocalCluster", "Reports", "Workload"]),
+        library("Tools/Console", ["Embedded", "LocalCluster", "Reports", "Workload"]),
+        library("Tools/Experiments", ["Audit", "Embedded", "Participants", "Reports"]),
         library(
             "Tools/Commands",
             [
-                "Admin", "Cards", "Console", "Experiments", "Gateway", "Node", "Oversight", "Participants",
-                "ArgumentParser", "UnixSignals",
+                "Admin", "Cards", "Console", "Experiments", "Gateway", "Node", "Oversight", "ArgumentParser",
+                "UnixSignals",
             ]),
         program("Tools/suanpan", ["Commands"]),
 

@@ -62,6 +62,26 @@ struct SubscriptionTests {
         #expect(next.node != first)
     }
 
+    @Test("leaves a silent node at once when its shard has another leader, and not before")
+    func silentLeader() throws {
+        var world = subscribed()
+        let debtor = try #require((UInt32(1)...20).first { world.shard(of: $0) == shard })
+        let (first, next) = (world.leader(of: debtor), world.follower(of: debtor))
+        try #require(world.cluster.publisher(of: shard)?.node == first)
+        func isServedElsewhere() -> Bool {
+            world.cluster.nodes.indices.contains { node in
+                node != first && world.cluster.nodes[node].subscriptions.contains { $0.subscription.shard == shard }
+            }
+        }
+        world.cluster.nodes[first].isPaused = true
+        world.submit(1, debtor: debtor)
+        world.step(400)
+        #expect(!isServedElsewhere())
+        world.lead(debtor, next)
+        world.step(200)
+        #expect(world.isAccepted(1) && isServedElsewhere())
+    }
+
     @Test("stays with its nodes when its own program was busy for longer")
     func busyProgram() throws {
         var world = subscribed()

@@ -226,6 +226,7 @@ struct ScenarioFileTests {
     private static let wrongTops = [
         ("name: ▸my/test\nfaults: []", "name is 'my/test'", "hyphens"),
         ("name: a\ncluster: {sites: ▸3, shards: 6}\nfaults: []", "sites is '3'", "3x2"),
+        ("name: a\ncluster: {latency: ▸101ms}\nfaults: []", "latency is too long", "100ms"),
         ("name: a\ncluster: ▸{nodes: 5, sites: 3x2}\nfaults: []", "6 data centres", "add nodes"),
         ("name: a\ncluster: ▸{nodes: 3, replicas: 5}\nfaults: []", "5 replicas on 3 nodes", "odd number"),
         ("name: a\nload: {mix: ▸all}\nfaults: []", "mix is 'all'", "clearing"),

@@ -41,7 +41,11 @@ extension ClientCore {
             if let connection = streams[at].connection {
                 if wasBusy { connections[connection].lastProgress = now }
                 // A node sends something for each subscription every second. So a longer silence is a failure.
-                if now - connections[connection].lastProgress > configuration.silentFeed { drop(connection, now, &out) }
+                // If the other replicas have given the node up too, a bank must not wait until its requests time out.
+                if !connections[connection].isSuspect { streams[at].isDeserted = false }
+                if streams[at].isDeserted || now - connections[connection].lastProgress > configuration.silentFeed {
+                    drop(connection, now, &out)
+                }
             } else if now >= streams[at].retryAt {
                 subscribeAtReplica(at, now, &out)
             }
@@ -75,6 +79,7 @@ extension ClientCore {
 
     private mutating func leaveReplica(_ at: Int, _ now: MonotonicTime) {
         streams[at].connection = nil
+        streams[at].isDeserted = false
         streams[at].replica += 1
         streams[at].failures += 1
         // Thousands of subscribers may wait for a shard that has no leader.

@@ -9,7 +9,8 @@ extension ClientCore {
             return .milliseconds(1)
         }
         // `followFeeds` takes a longer pause than `silence` for a stall.
-        return slab.used > 0 ? .milliseconds(10) : MonotonicTime.Span(nanoseconds: configuration.silence.nanoseconds * 2 / 3)
+        return slab.used > 0
+            ? .milliseconds(10) : MonotonicTime.Span(nanoseconds: configuration.silence.nanoseconds * 2 / 3)
     }
 
     /// Lets time pass. Call it every `tickInterval`, even if nothing else happens.

@@ -195,7 +195,8 @@ public enum Limits {
         precondition(maximumAccounts >= maximumShards * 3_000)
         // A confirmation must arrive before its batch is sent again.
         precondition(confirmationInterval * 2 <= creditResendInterval)
-        precondition(tickInterval * UInt64(maximumUncommittedEntries) > .milliseconds(2) * UInt64(cityDistance.upperBound))
+        precondition(
+            tickInterval * UInt64(maximumUncommittedEntries) > .milliseconds(2) * UInt64(cityDistance.upperBound))
         precondition(maximumUncommittedEntries <= maximumInflightEntries)
         precondition(heartbeatInterval * 4 <= electionTimeoutMinimum)
         precondition(electionTimeoutMinimum < electionTimeoutMaximum)

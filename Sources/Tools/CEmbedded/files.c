@@ -93,6 +93,10 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/bench/cross-0.yaml"
     NEXT("scenarios/bench/cross-100.yaml")
 #embed "../../../cluster/scenarios/bench/cross-100.yaml"
+    NEXT("scenarios/bench/distant-100k.yaml")
+#embed "../../../cluster/scenarios/bench/distant-100k.yaml"
+    NEXT("scenarios/bench/distant-20k.yaml")
+#embed "../../../cluster/scenarios/bench/distant-20k.yaml"
     NEXT("scenarios/bench/failover.yaml")
 #embed "../../../cluster/scenarios/bench/failover.yaml"
     NEXT("scenarios/bench/lone.yaml")

@@ -9,7 +9,7 @@ extension Scenario {
         let shape = cluster.map {
             Node(line: [
                 .init("nodes", $0.nodes), .init("sites", $0.sites), .init("shards", $0.shards),
-                .init("replicas", $0.replicas),
+                .init("replicas", $0.replicas), .init("latency", $0.latency.map { "\($0)ms" }),
             ])
         }
         let readers = subscribers.map { Node(line: [.init($0.areReading ? "bureaus" : "unread", $0.count)]) }

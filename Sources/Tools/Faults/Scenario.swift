@@ -12,6 +12,8 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var sites: String?
         package var shards = 12
         package var replicas = 3
+        /// Simulated one-way latency between every two cities, in milliseconds.
+        package var latency: UInt32?
         package init() {}
     }
 

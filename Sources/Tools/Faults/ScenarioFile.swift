@@ -71,7 +71,7 @@ package enum ScenarioFile {
     }
 
     private static func cluster(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Cluster {
-        let block = try value.block("'cluster'", keys: ["nodes", "sites", "shards", "replicas"])
+        let block = try value.block("'cluster'", keys: ["nodes", "sites", "shards", "replicas", "latency"])
         var cluster = Scenario.Cluster()
         if let sites = block["sites"] {
             let text = try sites.text("sites")
@@ -83,6 +83,13 @@ package enum ScenarioFile {
         if let shards = block["shards"] { cluster.shards = try shards.number("shards", in: 1...Limits.maximumShards) }
         if let replicas = block["replicas"] {
             cluster.replicas = try replicas.number("replicas", in: 1...Limits.maximumReplicas)
+        }
+        if let latency = block["latency"] {
+            let milliseconds = UInt32(exactly: (try latency.seconds("latency") * 1_000).rounded())
+            guard let milliseconds, Limits.cityDistance.contains(milliseconds) else {
+                throw latency.error("the latency is too long", "choose at most \(Limits.cityDistance.upperBound)ms")
+            }
+            cluster.latency = milliseconds
         }
         guard cluster.nodes >= cluster.grid.count else {
             throw value.error(

@@ -29,6 +29,7 @@ struct SimScenario {
         if !scenario.limits.isEmpty {
             differences.append("expect: not checked, because simulated times say nothing about real ones")
         }
+        if cluster.latency != nil { differences.append("latency: left out, because each seed draws its own") }
         if scenario.gateways != nil { differences.append("gateways: left out, with their load") }
         differences += leftOut.map { "fault \($0): left out with the gateways" }
         var faults: [PlannedFault] = []

@@ -11,7 +11,8 @@ struct CaseTests {
     @Test func theStandardCasesComeFirst() {
         let names = Benchmark.cases.map(\.name)
         #expect(Array(names.dropLast(2)) == Benchmark.standard && Set(names.suffix(2)) == ["long", "unread-80k"])
-        #expect(Benchmark.cases.allSatisfy { $0.cluster?.nodes == 3 && $0.cluster?.shards == 6 && !$0.about.isEmpty })
+        #expect(Benchmark.cases.allSatisfy { $0.cluster?.nodes == 3 && !$0.about.isEmpty })
+        #expect(Benchmark.cases.filter { $0.cluster?.shards != 6 }.map(\.name) == ["distant-100k"])
     }
 
     @Test("cases that are compared differ only in what their summaries say")

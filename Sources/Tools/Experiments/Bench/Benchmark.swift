@@ -9,7 +9,8 @@ package struct Benchmark: Sendable {
     /// The cases that run if the user chooses none, in their order.
     package static let standard = [
         "single-max", "single-80k", "subscribed-80k", "authorised-80k", "windows-1s", "batch-max", "authorised-max",
-        "batch-64", "lone", "cross-0", "cross-100", "step", "failover", "authorised-dead-bank",
+        "batch-64", "lone", "cross-0", "cross-100", "distant-20k", "distant-100k", "step", "failover",
+        "authorised-dead-bank",
     ]
     /// The files in `cluster/scenarios/bench`, the standard cases first.
     package static let cases = Scenario.builtIn(in: "bench").sorted {

@@ -35,8 +35,14 @@ package struct Testbed: Sendable {
     ) async throws -> Testbed {
         try await removeEarlier(in: workspace)
         let shape = scenario.cluster ?? Scenario.Cluster()
-        let plan = try TopologyPlan(
+        var plan = try TopologyPlan(
             nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, sites: shape.sites)
+        if let latency = shape.latency {
+            let cities = Set(plan.nodes.map(\.city)).sorted()
+            plan.distances = cities.flatMap { from in
+                cities.filter { $0 > from }.map { CityDistance(from: from, to: $0, milliseconds: latency) }
+            }
+        }
         let new = try NewCluster(
             plan: plan, allowFaults: scenario.steps.contains(where: \.fault.kind.isInsideNode),
             participants: participants,
