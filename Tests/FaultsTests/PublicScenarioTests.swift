@@ -25,7 +25,7 @@ struct PublicScenarioTests {
         }
     }
 
-    /// Two cores sustain three to six nodes and 10,000 payments per second that banks authorise, and have room for failovers.
+    /// Two cores sustain three to six nodes and 10,000 payments per second with authorisation, and also failovers.
     @Test func allScenariosFitASmallMachine() throws {
         for (file, text) in try scenarios() {
             let scenario = try ScenarioFile.read(text, file: file)

@@ -130,7 +130,7 @@ package struct Scenario: Codable, Hashable, Sendable {
     package var limits: [Fault.Kind: Limit] = [:]
     /// True if faults may take away the quorum of some shard for good. Then the shard may stop, but never be wrong.
     package var mayStop = false
-    /// The seed from which the faults were drawn. A run aims such faults, and one that is idle does not count against it.
+    /// The seed from which the faults were drawn. A run aims such faults, and an idle one does not count against it.
     package var seed: UInt64?
 
     package init(name: String, about: String = "") {

@@ -17,7 +17,8 @@ struct ChaosRunCommand: AsyncParsableCommand {
 
             Exit codes: 0 valid, 1 failed (a payment or notification lost or duplicated, books that differ, a shard \
             that does not recover, a limit exceeded), 2 unknown (the audit was incomplete), 3 inconclusive (a fault \
-            of a written scenario affected no payments, or the machine was too busy to measure latency), 130 interrupted.
+            of a written scenario affected no payments, or the machine was too busy to measure latency), \
+            130 interrupted.
 
             Example:
               suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19

@@ -73,7 +73,7 @@ extension BookCheck.Part {
         case .rejection: "A rejected payment has the right reason, and moves no money."
         case .refund: "No payment is refunded beyond its amount."
         case .notification: "Each party is notified of each outcome once."
-        case .statement: "The books of each participant equal the ledger, in each window."
+        case .statement: "The books of each participant equal the ledger, in each of the last 100 windows."
         case .settlement: "Each window settles, and the accounts at the central bank equal the ledger."
         }
     }
