@@ -231,6 +231,8 @@ document.addEventListener('click', async event => {
   const element = event.target.closest(
     '[data-target], [data-link], [data-bank], [data-heal], [data-load], [data-pay], [data-trace]');
   if (!element || busy.has(element)) return;
+  // A payment may be over before the second click of a double click.
+  if (event.detail > 1 && element.matches('[data-pay], [data-load]')) return;
   part('refused').textContent = '';
   busy.add(element);
   try {

@@ -50,9 +50,12 @@ package struct Forecast: Sendable {
         (shape.replicas, shape.cities) = (basis.replicas, basis.cities)
         let (years, limit) = (best.machines.count, purchase.fleet.limits(best)[0])
         let lacking = (limit.resource == .leader ? .cpu : limit.resource).name
-        let texts = [
+        let fastest: Double = requirements.machines.map(\.speed).max() ?? 1
+        let isTooFast = best.machine.speed > max(fastest, 3)
+        let texts: [String?] = [
             "Buy \(purchase.today.counted("machine")) today: \(best.machine.text).",
             purchase.hasFittingSize ? nil : "No size of --machine is enough today. This is the nearest one that is.",
+            isTooFast ? "No core is so fast: measure on a quiet, faster machine, or lower --peak." : nil,
             "Make \(best.shards.counted("shard")), with \(shape.text).",
             record.debtors.first.map {
                 "The largest debtor has \($0.rounded(places: 2).percent) of the payments, and cannot be split."
