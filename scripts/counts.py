@@ -64,26 +64,26 @@ def measure(directory, seconds):
 
 def main(program, rate, shards="6", seconds="10"):
     rate, seconds = int(rate), int(seconds)
-    directory = tempfile.mkdtemp(prefix="counts-", dir=".")
-    directory = os.path.abspath(directory)
+    directory = os.path.abspath(tempfile.mkdtemp(prefix="counts-", dir="."))
     cluster = ["--dir", f"{directory}/cluster"]
     Path(directory, "counts").write_bytes(bytes(1024 * 64))
     source = Path(__file__).with_suffix(".c")
     subprocess.run(["clang", "-O2", "-shared", "-fPIC", source, "-o", f"{directory}/counts.so"], check=True)
     environment = dict(os.environ, LD_PRELOAD=f"{directory}/counts.so", SUANPAN_COUNTS=f"{directory}/counts")
+    quietly = {"env": environment, "stderr": subprocess.DEVNULL}
     banks = None
     try:
         up = [program, "cluster", "up", "--nodes", "3", "--shards", shards, "--gateways", "0", "--detach"]
         up += ["--no-authorisation"]
         subprocess.run(up + cluster, env=environment, capture_output=True, check=True)
         banks = [program, "simulate", "bank", "--latency", "0", "--decline", "0", "--bookings"]
-        banks = subprocess.Popen(banks + cluster, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        banks = subprocess.Popen(banks + cluster, stdout=subprocess.DEVNULL, **quietly)
         time.sleep(2)
         if rate == 0:
             return print(f"idle: {measure(directory, seconds)['cores']:.3f} cores")
         command = [program, "load", "--rate", str(rate), "--mix", "transfers", "--authorise", "always", "--json"]
         command += ["--connections", "16", "--warm-up", "3s", "--duration", f"{seconds + 5}s"]
-        with subprocess.Popen(command + cluster, env=environment, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as load:
+        with subprocess.Popen(command + cluster, stdout=subprocess.PIPE, **quietly) as load:
             time.sleep(3.5)
             counts = measure(directory, seconds)
             result = json.load(load.stdout)

@@ -13,7 +13,7 @@ import ClearingModel
 /// | `Limits.tickRecords` | at the next tick |
 /// | fewer | after a tick without new records, or after `Limits.roundTicks` |
 ///
-/// A few callers that wait for their replies send nothing meanwhile. So a node whose waits gather nothing stops waiting.
+/// Callers that wait for their replies send nothing meanwhile. So a node whose waits gather nothing stops waiting.
 struct Batching {
     /// How long the node counts as loaded after two requests have met, and as busy after it has applied an entry.
     private static let memory = MonotonicTime.Span.milliseconds(100)
@@ -49,6 +49,7 @@ struct Batching {
         if now < loadedUntil, records - accepted.round < Limits.roundRecords {
             guard isTick, endsAtTick(now, records) else { return false }
         }
+        if ticks > 1 || records - accepted.round >= Limits.tickRecords { uselessWaits = 0 }
         (accepted.tick, accepted.round, ticks) = (records, records, 0)
         return true
     }
@@ -57,7 +58,6 @@ struct Batching {
         if records > accepted.tick {
             accepted.tick = records
             ticks += 1
-            if ticks > 1 { uselessWaits = 0 }
             return records - accepted.round >= Limits.tickRecords || ticks == Limits.roundTicks
         }
         if ticks == 1 { uselessWaits += 1 }
@@ -67,8 +67,8 @@ struct Batching {
 }
 
 extension Engine {
-    /// `tick` is due at the next multiple of this time on the monotonic clock, so that it meets the heartbeats. The time
-    /// may become shorter in every loop iteration.
+    /// `tick` is due at the next multiple of this time on the monotonic clock, so that it meets the heartbeats. The
+    /// time may become shorter in every loop iteration.
     package var tickInterval: MonotonicTime.Span {
         let isIdle =
             phase == .running && !batching.isBusy(now) && !subscriptions.hasBacklog

@@ -166,6 +166,7 @@ struct BatchingTests {
             sender.cluster.run(milliseconds: 5)
         }
         #expect((9...11).contains(engine.metrics.creditBatchesSent - before))
+        sender.cluster.run(milliseconds: 50)
         #expect(sender.scenario.participants.compactMap(sender.scenario.postedCredits).reduce(0, +) == 440)
     }
 

@@ -3,8 +3,8 @@ import ClearingModel
 /// How a leader closes its open entry and proposes it to Raft.
 ///
 /// The leader closes the entry at the end of a round (`Batching`). It does not wait for the entries in flight, so a
-/// payment takes one round trip, however long that is. Only if they have the records of two full entries, the open entry
-/// waits, and grows to thousands of payments.
+/// payment takes one round trip, however long that is. Only if they have the records of two full entries, the open
+/// entry waits, and grows to thousands of payments.
 ///
 /// Sections (credit batches, markers) go into the same entries as payments. Without payments, credits wait for at most
 /// `Limits.flushInterval`, and then get an entry of their own. New settlement windows, which an entry names in its
@@ -24,10 +24,10 @@ extension ClearingShard {
         return proposedRecords < engine.configuration.pipelineRecords && group.mayPropose(in: engine)
     }
 
-    /// Whether the open entry has only credits to wait for, and may still find payments to join.
+    /// Whether nothing is due but the credits of other shards, which may still find payments to join.
     private func awaitsPayments(_ now: MonotonicTime, in engine: Engine) -> Bool {
         open.records == 0 && now - lastProposal < Limits.flushInterval && waitingUpdate == nil && waitingMarkers.isEmpty
-            && !isBehind(engine.windows)
+            && !isBehind(engine.windows) && (now - lastFlush < Limits.flushInterval || !ledger.hasOpenCredits)
     }
 
     /// Proposes the closed entries, and then the open entry if it is due. Called at the end of every loop iteration.

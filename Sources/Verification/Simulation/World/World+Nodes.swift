@@ -107,7 +107,7 @@ extension World {
         queue.push(.iteration(node: machine.position, life: machine.life), at: at)
     }
 
-    /// Sets the time of the next tick, unless an earlier one is set. A world's ticks may be later than the engine wants.
+    /// Sets the time of the next tick, unless an earlier one is set. A world's ticks may come late.
     private func scheduleTick(_ machine: Machine) {
         guard let engine = machine.engine else { return }
         let due = now + max(engine.tickInterval.nanoseconds / 1_000, parameters.tick * machine.slowness)
