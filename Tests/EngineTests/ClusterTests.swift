@@ -141,9 +141,9 @@ struct ClusterTests {
         let before = cluster.entries
         for number in UInt64(1)...20 {
             #expect(scenario.decide(scenario.payment(number, from: 0, to: creditor))?.outcome == .accepted)
-            cluster.run(milliseconds: 10)
+            cluster.run(milliseconds: Int(Limits.flushInterval.milliseconds))
         }
-        cluster.run(milliseconds: 30)
+        cluster.run(milliseconds: 20)
         #expect(cluster.entries - before == 2 * 20)
         cluster.run(milliseconds: 100)
         #expect(cluster.entries - before == 2 * 20 + 1)
@@ -165,8 +165,8 @@ struct ClusterTests {
         }
         func applied() -> UInt64 { cluster.appliedBatches(from: source, to: destination) }
         cluster.partitions = [[min(from, to), max(from, to)]]
-        while paid < 2 * window {
-            cluster.run(milliseconds: 10)
+        while paid < window + 2 {
+            cluster.run(milliseconds: Int(Limits.flushInterval.milliseconds))
             pay()
         }
         #expect(applied() == 0)
@@ -177,7 +177,8 @@ struct ClusterTests {
             cluster.run(milliseconds: 5)
         }
         #expect(applied() == window)
-        cluster.run(milliseconds: 15)
+        // The destination waits for payments that the next batch could join.
+        cluster.run(milliseconds: Int(Limits.flushInterval.milliseconds) + 10)
         #expect(applied() > window)
         #expect(scenario.postedCredits(of: scenario.participants[creditor]) == Int128(paid) * 100)
     }

@@ -135,7 +135,7 @@ struct CreditRestartTests {
         for machine in machines { machine.heldOperations = [] }
         scenario.operate(.restartCredits(source: source, destination: destination), shard: source)
         scenario.submit(scenario.payment(2, from: 0, to: creditor))
-        cluster.settle()
+        cluster.run(milliseconds: 10)
         // The destination gets the first payment before the next entry is committed.
         for (machine, operations) in zip(machines, first) {
             let later = machine.heldOperations
