@@ -203,7 +203,7 @@ struct ServerTests {
             limits.pollInterval = .seconds(3_600)
         }
         _ = console.watch().receive(until: "has a leader")
-        #expect(console.cluster.wait { _ in console.fetch("GET /").hasPrefix("HTTP/1.1 200") })
+        #expect(comesTrue { console.fetch("GET /").hasPrefix("HTTP/1.1 200") })
     }
 
     @Test func aPortThatIsInUse() async throws {

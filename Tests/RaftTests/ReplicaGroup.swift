@@ -157,6 +157,8 @@ final class ReplicaGroup {
         guard taken == true else { return }
         nodes[position(id)].disk.install(index, term, membership)
         nodes[position(id)].applied = index
+        // A hole may have gone with the entries that the snapshot has replaced.
+        if disk.hole != nil { lookForHole(id) }
     }
 
     func wall(_ position: Int) -> WallTime {

@@ -114,9 +114,10 @@ extension ClientCore {
         if connections.contains(where: { $0.isSuspect && $0.node != node && $0.inflight > 0 }) {
             let suspects = connections.map { $0.isSuspect && $0.node != node }
             takeBack(&out) { $0.route == Int32(route) && suspects[Int($0.connection)] }
-            for at in streams.indices where Int(streams[at].subscription.shard.rawValue) == route {
-                streams[at].isDeserted = streams[at].connection.map { suspects[$0] } ?? false
-            }
+        }
+        for at in streams.indices where Int(streams[at].subscription.shard.rawValue) == route {
+            guard let index = streams[at].connection else { continue }
+            streams[at].isDeserted = connections[index].isSuspect && connections[index].node != node
         }
     }
 
