@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Renews the example in docs/operating/capacity-planning.md: runs its command, keeps the result next to the page, and
-# pastes the output. That takes half an hour on a quiet machine. Further arguments go to `suanpan plan`, as in
-# `--budget 9m`. With `--keep`, it measures nothing, and pastes the forecast from the result that is there.
+# pastes the output. That takes four minutes on a quiet machine. Further arguments go to `suanpan plan`, as in
+# `--budget 30m`. With `--keep`, it measures nothing, and pastes the forecast from the result that is there.
 # SUANPAN names another program than the release build.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -15,7 +15,8 @@ plan() { "$suanpan" plan "$@" || [ $? -le 3 ]; }
 
 if [ "${1:-}" != --keep ]; then
     rm -f .build/plan-example.json
-    plan --peak 125000 --average 44000 --growth 40% --slo p99=200ms --out .build/plan-example.json "$@" >/dev/null
+    plan --peak 125000 --average 44000 --growth 40% --slo p99=200ms --budget 4m \
+        --out .build/plan-example.json "$@" >/dev/null
     mv .build/plan-example.json "$result"
 fi
 plan --from "$result" >.build/plan-example.txt
