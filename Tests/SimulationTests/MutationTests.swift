@@ -54,7 +54,7 @@ struct MutationTests {
         KnownBug(mutation: "collectTwice", seed: 1, foundBy: ["MoneyAtCentralBank"]),
         KnownBug(mutation: "forgetBlocks", seed: 4, foundBy: ["EqualStates", "LedgerModel", "NodeStands"]),
         KnownBug(mutation: "payBlockedAccount", seed: 4, foundBy: ["BlocksHold"]),
-        KnownBug(mutation: "overfillPipeline", seed: 1, foundBy: ["BoundedMemory"]),
+        KnownBug(mutation: "overfillPipeline", seed: 104, foundBy: ["BoundedMemory"]),
     ]
 
     /// A change of the world moves the seed: the search begins at the one written down, which saves time, and goes on

@@ -121,9 +121,9 @@ final class SimulatedFile {
         body(UnsafeMutableRawBufferPointer(rebasing: storage[..<count]))
     }
 
-    /// Replaces a page with zeros without anybody noticing.
+    /// Replaces a page with zeros without anybody noticing. The file may have become shorter since the page was chosen.
     func clear(page: Int) {
-        for at in page * Self.pageSize..<min((page + 1) * Self.pageSize, count) { storage[at] = 0 }
+        for at in min(page * Self.pageSize, count)..<min((page + 1) * Self.pageSize, count) { storage[at] = 0 }
     }
 
     private func remember(_ range: Range<Int>) {
