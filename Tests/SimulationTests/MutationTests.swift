@@ -16,7 +16,7 @@ struct MutationTests {
     private static let bound: UInt64 = 2_000
 
     static let bugs = [
-        KnownBug(mutation: "skipLogMatching", seed: 106, foundBy: ["CommittedNeverChanges", "LogMatching"]),
+        KnownBug(mutation: "skipLogMatching", seed: 110, foundBy: ["CommittedNeverChanges", "LogMatching"]),
         KnownBug(mutation: "acknowledgeBeforeSync", seed: 10, foundBy: ["CommittedOnQuorum"]),
         KnownBug(mutation: "dropCreditCursor", seed: 2, foundBy: ["EqualStates"]),
         KnownBug(mutation: "trimUncommitted", seed: 10, foundBy: ["EqualStates", "LedgerModel"]),
@@ -27,7 +27,7 @@ struct MutationTests {
         KnownBug(
             mutation: "cutBelowSynced", seed: 69, foundBy: ["KeptOverRestarts", "NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "applyUncommitted", seed: 1, foundBy: ["CommittedOnQuorum"]),
-        KnownBug(mutation: "changeMembershipEarly", seed: 226, foundBy: ["MembershipAfterCommit"]),
+        KnownBug(mutation: "changeMembershipEarly", seed: 235, foundBy: ["MembershipAfterCommit"]),
         KnownBug(mutation: "trustNewDisk", seed: 3, foundBy: ["NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "followClockLeaps", seed: 13, foundBy: ["DaysKeepTime"]),
         KnownBug(mutation: "notifyDuplicates", seed: 1, foundBy: ["NotifiedPayments"]),
