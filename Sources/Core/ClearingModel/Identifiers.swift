@@ -54,11 +54,11 @@ public struct LogIndex: Identifier {
     @inlinable public static func - (a: LogIndex, b: LogIndex) -> Int { Int(a.rawValue) - Int(b.rawValue) }
 }
 
-/// The number of a record in its shard, counted from 0. It is the same on every replica and has 40 bits.
+/// The number of a record in its shard, counted from 0. It is the same on every replica and has 48 bits.
 public struct Ordinal: Identifier {
     public let rawValue: UInt64
     @inlinable public init(rawValue: UInt64) { self.rawValue = rawValue }
-    public static let bits = 40
+    public static let bits = 48
     /// The number of records that one shard can hold.
     public static let count: UInt64 = 1 << UInt64(bits)
     @inlinable public static func + (a: Ordinal, count: Int) -> Ordinal {

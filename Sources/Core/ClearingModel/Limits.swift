@@ -3,8 +3,8 @@ public enum Limits {
     // Records and frames
     /// Records in one request, and in one log entry.
     public static let maximumRecords = 8_192
-    /// Bytes of an entry's payload: header, records and sections.
-    public static let maximumEntryBytes = 1 << 20 + 192 << 10
+    /// Bytes of an entry's payload: header, records, sections and facts.
+    public static let maximumEntryBytes = 1 << 20 + 384 << 10
     /// Bytes of all sections (credits, confirmations, directory changes) of an entry.
     public static let maximumSectionBytes = 128 << 10
     /// Bytes of one frame, including its header.
@@ -58,11 +58,13 @@ public enum Limits {
     public static let feedWindowBytes = 4 << 20
     /// A node reads at most this many bytes of old entries for subscribers at a time. A single entry may be larger.
     public static let feedReadBytes = 256 << 10
-    /// A node looks at no more old records than this for subscribers in a tick.
+    /// Old records that a node looks at for subscribers in a tick. It adds twice as many as it has applied meanwhile,
+    /// up to `feedExtraRecords`, so that a subscriber gains on any load.
     public static let feedRecords = maximumRecords
     /// The same on a busy node, for subscribers that miss more than `feedShortGap` records. It takes 0.2 ms.
     public static let feedBusyRecords = 512
     public static let feedShortGap: UInt64 = 262_144
+    public static let feedExtraRecords = 2 * maximumRecords
 
     // Cluster
     public static let maximumNodes = 64
@@ -157,15 +159,32 @@ public enum Limits {
     public static let maximumUnsyncedBytes = 64 << 20
     /// Bytes of entries that a shard applies between two checkpoints.
     public static let checkpointIntervalBytes = 128 << 20
-    /// Time between two requests for old entries, on an idle node and on a busy node. A reply has up to 512 KiB, so
-    /// this allows about 25 MiB and 1 MiB a second.
-    public static let backfillInterval = MonotonicTime.Span.milliseconds(20)
-    public static let backfillBusyInterval = MonotonicTime.Span.milliseconds(500)
-    /// A node is busy when it applies more records a second than this, or has more unwritten bytes than this.
-    public static let backfillBusyRecords: UInt64 = 5_000
-    public static let backfillBusyBytes = 1 << 20
+    /// Bytes of old entries, runs and snapshots that a busy node copies from its peers in a second. An idle node copies
+    /// four times as many, and one whose log syncs are slow half as many.
+    public static let copyBytesPerSecond: UInt64 = 50 << 20
+    /// A node is busy when it applies more records a second than this.
+    public static let busyRecords: UInt64 = 5_000
     /// A node with fewer free bytes than this on its disk accepts no new work.
     public static let diskReserveBytes = 1 << 30
+
+    // Runs (docs/internals/decisions/0034-runs.md)
+    /// Ordinals in a memtable, and in a run of the lowest level.
+    public static let runRecords = 1 << 18
+    /// So many runs merge into one of the next level. The runs of the top level have 2²⁷ ordinals, and never merge.
+    public static let runFanIn = 8
+    public static let runLevels = 4
+    /// Bits for each key in the Bloom filter of a run. About one in 4,000 absent keys then needs a read.
+    public static let filterBits = 20
+    /// Cells of ceilings for each open day.
+    public static let ceilings = 8_192
+    /// A leader raises the horizon this long after its run is durable. By then its followers have theirs too.
+    public static let horizonDelay = MonotonicTime.Span.seconds(1)
+    /// With so many memtables or runs of one level that wait for the disk, a leader takes no new payments.
+    public static let runBacklog = 64
+    /// Pages of runs that a node reads at the same time.
+    public static let pageReads = 64
+    /// A node reads all its runs once in this time, to find damage.
+    public static let scrubPeriod = MonotonicTime.Span.seconds(7 * 86_400)
 
     // Credits and business days
     /// A shard closes its credit batches at most this often. Their number grows with the square of the shards.
@@ -185,7 +204,7 @@ public enum Limits {
         precondition(MemoryLayout<Instruction>.size == Instruction.size && MemoryLayout<Instruction>.stride == 128)
         precondition(MemoryLayout<Decision>.size == Decision.size && MemoryLayout<Decision>.stride == 32)
         precondition(UInt16(1).littleEndian == 1, "records are little endian in memory; this machine is not")
-        precondition(maximumRecords * Instruction.size + maximumSectionBytes < maximumEntryBytes)
+        precondition(maximumRecords * (Instruction.size + 24) + maximumSectionBytes < maximumEntryBytes)
         precondition(maximumEntryBytes < maximumFrameBytes && maximumFrameBytes < segmentBytes / 16)
         precondition(maximumInflightBytes >= maximumEntryBytes && entryCacheBytes >= maximumInflightBytes)
         // Beside one participant that takes all it can, another one has room for the largest request.
@@ -205,7 +224,7 @@ public enum Limits {
         precondition(linkSilence > electionTimeoutMaximum)
         precondition(leaderSyncWarning < leaderSyncFailure)
         precondition(segmentBytes % batchAlignment == 0 && maximumUnsyncedBytes > maximumEntryBytes)
-        // A position is the sum of at most 2^40 payments in each direction. This bound keeps the sum within Int128.
+        // A position is the sum of at most 2^48 payments in each direction. This bound keeps the sum within 96 bits.
         precondition(maximumAmount < 1 << 40)
     }
 }

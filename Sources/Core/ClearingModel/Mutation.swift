@@ -28,9 +28,6 @@
         case notifyDuplicates
         /// A bank's approval is accepted after the deadline.
         case acceptLate
-        /// A checkpoint may have two outcomes of a payment with authorisation: `reserved`, and the final one. A
-        /// restored ledger keeps the older one.
-        case restoreOlderSlot
         /// A window closes although the credits of one shard are still missing.
         case closeWithoutStream
         /// A shard applies credits of a window before it has opened this window.
@@ -74,6 +71,31 @@
         case payBlockedAccount
         /// A leader proposes entries however many records are in flight.
         case overfillPipeline
+        /// A request that has waited for a page keeps the facts for the horizon at which it arrived.
+        case skipSecondLookUp
+        /// The horizon rises, and memtables leave memory, before their runs are durable.
+        case horizonBeforeDurable
+        /// A reserved slot below the horizon counts as absent, like a final one.
+        case dropReservedSlot
+        /// The row of a reserved refund is lost when the horizon passes it.
+        case dropReservedRefundRow
+        /// The fact about a row counts although an earlier record has changed the row since.
+        case factBeatsMemory
+        /// A merge keeps the oldest version of a row.
+        case olderRowWins
+        /// A page with a wrong checksum has no items.
+        case damagedPageIsEmpty
+        /// A leader that lacks a run says that nothing is in it.
+        case leadWithoutRuns
+        case ceilingForgottenAtRestore
+        /// A merge removes its inputs before its output is durable.
+        case removeInputsEarly
+        /// Recovery takes a replica's own checkpoint for a snapshot, and so believes that no vote was lost.
+        case ownCheckpointIsSnapshot
+        /// A leader writes no fact for what it finds in memory below the horizon.
+        case noFactFromMemory
+        /// The ids of a closed day are searched only in the runs.
+        case closedDayDropsUnsealedSlots
 
         /// The bug that this process contains. Set it once, before anything else runs.
         nonisolated(unsafe) public static var active: Mutation?

@@ -74,6 +74,23 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     /// Undecided requests were refused because the node lost the leadership.
     case refusedInDoubt
     case diskFullRefused
+    // Runs
+    case runsMerged
+    /// A run could not be written, for example because the disk is full.
+    case runNotWritten
+    case runDamaged
+    /// A replica has copied a missing run, or the damaged blocks of one, from a peer.
+    case runFetched
+    /// A run was merged or expired while one of its pages was being read.
+    case runRetiredDuringRead
+    /// The key of a look-up is in a later page than its home page.
+    case pageSpilled
+    /// A request was refused because a run is missing or damaged.
+    case runUnavailable
+    /// The horizon rose while a request waited for a page.
+    case horizonPassedLookUp
+    /// A record was decided by a fact about a refund row.
+    case rowFromFact
     // Authorisations
     /// An authorisation timed out, so the shard ended the payment.
     case reservationExpired

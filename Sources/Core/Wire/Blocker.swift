@@ -4,9 +4,9 @@ public struct Blocker: Codable, Hashable, Sendable {
     public enum Kind: String, Codable, CaseIterable, Sendable {
         case clockAheadOfLog, ordinalsUsedUp
         case timeoutsStopped, creditsDelayed, windowNotClosing, settlementRefused, daysUnsettled
+        case runsMissing, runsBehind
         case ledgerTimeAhead, clockJumpIgnored
-        case reservationsFull, refundsFull, ordinalsFull, windowsFull, participantsFull, permissionsFull, merchantsFull
-        case blocksFull
+        case reservationsFull, ordinalsFull, windowsFull, participantsFull, permissionsFull, merchantsFull, blocksFull
 
         /// Whether the shard decides no payment at all.
         public var stopsShard: Bool { self == .clockAheadOfLog || self == .ordinalsUsedUp }

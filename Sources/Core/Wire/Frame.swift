@@ -44,6 +44,10 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case recordReply = 74
     case repairRequest = 75
     case repairReply = 76
+    case runListRequest = 77
+    case runListReply = 78
+    case runRequest = 79
+    case runReply = 80
 }
 
 /// The first 16 bytes of every frame: length of the whole frame (32), type (8), protocol version (8), zero (16),

@@ -47,6 +47,9 @@ public struct NodeFaults: Codable, Hashable, Sendable {
     public var disk = Disk()
     /// By how much the node's wall clock is wrong. Positive = ahead.
     public var clockMilliseconds: Int64 = 0
+    /// The node deletes its log up to its checkpoints, also that of retained days. It keeps its runs. So a benchmark
+    /// can decide more payments than its disk has room for. The node reads this only when it starts.
+    public var discardsLog: Bool?
 
     public init() {}
 }

@@ -28,6 +28,8 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var failoverMs: Double?
         /// For a leader: what blocks clearing or settlement. `nil` = nothing, or this node does not lead.
         public var blockers: [Blocker]?
+        /// Number of ordinals whose runs this replica lacks or has found damaged. `nil` = it is whole.
+        public var missingRunRecords: UInt64?
 
         public var isLeader: Bool { role == "leader" }
 

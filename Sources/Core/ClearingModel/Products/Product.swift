@@ -67,12 +67,10 @@ public enum Product: Hashable, Sendable {
 /// The limits of products that tests make smaller. A ledger and its audit must have the same ones.
 package struct ProductLimits: Hashable, Sendable {
     package var refundDays: Int
-    package var refundedPayments: Int
 
-    package init(refundDays: Int = Limits.refundDays, refundedPayments: Int = Limits.refundedPayments) {
+    package init(refundDays: Int = Limits.refundDays) {
         precondition(refundDays > 0, "a payment can be refunded on its own day")
         self.refundDays = refundDays
-        self.refundedPayments = refundedPayments
     }
 }
 

@@ -25,10 +25,6 @@ public struct Refund: Hashable, Sendable {
 extension Limits {
     /// Number of business days on which a payment can be refunded. The first one is its own.
     public static let refundDays = 30
-    /// Payments of which one shard knows how much was refunded. A replica reads all of them from a snapshot in one loop
-    /// iteration, and everything else on its node waits. Each payment takes an estimated 300 ns, so all of them take 10
-    /// ms. A checkpoint needs about 1 ms for them.
-    public static let refundedPayments = 1 << 15
 }
 
 extension Instruction {

@@ -152,14 +152,13 @@ final class ReservationTable {
     ///
     /// A node does nothing else while it encodes a state. So this sorts words, and not whole reservations.
     var numbers: [Int32] {
-        var keys: [UInt64] = []
+        var keys: [UInt128] = []
         keys.reserveCapacity(count)
         for number in 0..<Int(state.pointee.unused) where deadlines[number] != .max {
-            // An ordinal has 40 bits.
-            keys.append(rows[number].reservation.ordinal.rawValue << 24 | UInt64(number))
+            keys.append(UInt128(rows[number].reservation.ordinal.rawValue) << 64 | UInt128(number))
         }
         keys.sort()
-        return keys.map { Int32($0 & 0xFF_FFFF) }
+        return keys.map { Int32(truncatingIfNeeded: $0) }
     }
 
     /// The payments whose deadline is before this ledger time, but at most `limit`.

@@ -88,6 +88,7 @@ extension ShardLedger {
         } else if reservation.record.amount > 0 {
             context.book(reservation.record.amount, from: reservation.debtor, to: reservation.creditor)
         }
+        endProduct(reservation.record, as: outcome, at: ordinal)
         note(record.act, outcome, of: reservation, ordinal, at: context.ledgerTime)
         return outcome
     }
@@ -107,7 +108,6 @@ extension ShardLedger {
     /// Releases the funds of a reservation that was not accepted.
     private func release(_ reservation: Reservation, _ day: Int) {
         post(Int128(reservation.record.amount), to: reservation.debtor)
-        products.released(reservation.record)
         guard let key = permissionKey(of: reservation) else { return }
         days[day].caps.subtract(
             reservation.record.amount, holder: permissions.find(key)!, debtor: reservation.debtor)

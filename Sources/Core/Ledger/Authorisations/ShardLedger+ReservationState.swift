@@ -59,11 +59,13 @@ extension ShardLedger {
         days[day].reservations += 1
     }
 
-    /// Deducts the reserved funds from the participants' available liquidity. Their accounts must be connected with
-    /// their sponsors.
+    /// Makes the reserved slots, and deducts the reserved funds from the participants' available liquidity. Their
+    /// accounts must be connected with their sponsors.
     func reserveRestored() {
         for number in reservations.numbers {
             let reservation = reservations[number]
+            index.store(
+                IndexSlot(fingerprint.key(reservation.record.id), ordinal: reservation.ordinal, outcome: .reserved))
             post(-Int128(reservation.record.amount), to: reservation.debtor)
             began(reservation)
         }

@@ -5,7 +5,7 @@ import Wire
 package struct CheckpointContent: Sendable {
     /// The encoded state. All replicas have the same bytes.
     package var state: Slab
-    /// Parts of the transaction index, at most 1 MiB each. Empty for the directory.
+    /// The memtables, which differ between replicas. Empty for the directory.
     package var index: [Slab]
 
     package init(state: Slab, index: [Slab] = []) {

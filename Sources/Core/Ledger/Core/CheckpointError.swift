@@ -10,8 +10,8 @@ package enum CheckpointError: Error, Hashable, Sendable, CustomStringConvertible
     case foreign
     /// The ledger that wrote the checkpoint keeps another number of closed days than this one.
     case otherRetention(kept: Int, configured: Int)
-    /// Parts of the index are missing, or do not belong to this state.
-    case indexIncomplete(day: BusinessDay, wanted: Int, found: Int)
+    /// Memtables are missing, or do not belong to this state.
+    case indexIncomplete
 
     package var description: String {
         switch self {
@@ -23,9 +23,7 @@ package enum CheckpointError: Error, Hashable, Sendable, CustomStringConvertible
         case .otherRetention(let kept, let configured):
             "the cluster keeps \(kept) closed days, and topology.yaml says \(configured). This number never changes:"
                 + " write 'retainedDays: \(kept)' into topology.yaml"
-        case .indexIncomplete(let day, let wanted, let found):
-            "index of business day \(day.compactText): \(wanted) slots wanted, \(found) found or different;"
-                + " use an older checkpoint or a snapshot"
+        case .indexIncomplete: "the memtables of the checkpoint do not fit its state: use an older one or a snapshot"
         }
     }
 }

@@ -2,10 +2,11 @@ import ClearingModel
 import Wire
 
 /// An entry that is being filled. Records are copied once, directly to their final position after the header. Sections
-/// are collected separately, and follow the records when the entry is sealed.
+/// and facts are collected separately, and follow the records when the entry is sealed.
 package struct EntryBuilder: ~Copyable {
     private var slab: SlabBuilder
     private var sections = WireWriter()
+    private var facts: [Fact] = []
     package private(set) var recordCount = 0
     package private(set) var sectionCount = 0
 
@@ -16,19 +17,21 @@ package struct EntryBuilder: ~Copyable {
 
     package var isEmpty: Bool { recordCount == 0 && sectionCount == 0 }
     /// Number of records that still fit.
-    package var recordRoom: Int {
-        min(Limits.maximumRecords - recordCount, (slab.room - sections.count) / Instruction.size)
-    }
+    package var recordRoom: Int { Limits.maximumRecords - recordCount }
     /// Number of bytes that still fit into the body of one more section.
-    package var sectionRoom: Int { min(Limits.maximumSectionBytes - sections.count, slab.room - sections.count) - 8 }
+    package var sectionRoom: Int { Limits.maximumSectionBytes - sections.count - 8 }
 
-    /// Appends records without changing their bytes.
+    /// Appends records without changing their bytes, and the facts that `ShardLedger.facts` has found for them.
     /// - Precondition: `records` has at most `recordRoom` whole records. `Instruction.error` is `nil` for each.
-    package mutating func append(records: UnsafeRawBufferPointer) {
+    package mutating func append(records: UnsafeRawBufferPointer, facts found: [Fact] = []) {
         let count = records.count / Instruction.size
         precondition(records.count % Instruction.size == 0, "records of \(Instruction.size) bytes")
         precondition(count <= recordRoom, "more records than the entry has room for")
         slab.append(records)
+        for var fact in found {
+            fact.record += UInt16(recordCount)
+            facts.append(fact)
+        }
         recordCount += count
     }
 
@@ -83,19 +86,22 @@ package struct EntryBuilder: ~Copyable {
     ///   - flush: whether the entry closes the open credit batches after its records.
     ///   - timeShift: see `EntryHeader.timeShift`.
     package mutating func seal(
-        ledgerTime: WallTime, firstOrdinal: Ordinal, windows: WindowState, flush: Bool, timeShift: Int64 = 0
+        ledgerTime: WallTime, firstOrdinal: Ordinal, windows: WindowState, flush: Bool, timeShift: Int64 = 0,
+        horizon: Ordinal = .zero
     ) -> Slab {
         defer {
             slab.zeros(EntryHeader.size)
             sections.bytes.removeAll(keepingCapacity: true)
+            facts.removeAll(keepingCapacity: true)
             (recordCount, sectionCount) = (0, 0)
         }
         let header = EntryHeader(
             recordCount: recordCount, ledgerTime: ledgerTime, firstOrdinal: firstOrdinal, sectionBytes: sections.count,
             sectionCount: sectionCount, flags: flush ? EntryHeader.flushFlag : 0, windows: windows,
-            timeShift: timeShift)
+            timeShift: timeShift, horizon: horizon, factCount: facts.count)
         slab.overwriteStart { header.encode(into: &$0) }
         sections.bytes.withUnsafeBytes { slab.append($0) }
+        facts.withUnsafeBytes { slab.append($0) }
         // Followers may need the entry for some time. A small entry must not occupy a large slab until then.
         return slab.count < slab.capacity / 4 ? slab.sealCopy() : slab.sealRenewing()
     }
@@ -111,11 +117,14 @@ package struct EntrySequence: Hashable, Sendable {
     package private(set) var nextOrdinal: Ordinal
     /// The leader raises them to the directory's latest known windows, before it seals an entry.
     package var windows: WindowState
+    /// The leader raises it only while the open entry has no records, because their facts depend on it.
+    package var horizon: Ordinal
 
-    package init(ledgerTime: WallTime, nextOrdinal: Ordinal, windows: WindowState) {
+    package init(ledgerTime: WallTime, nextOrdinal: Ordinal, windows: WindowState, horizon: Ordinal = .zero) {
         self.ledgerTime = ledgerTime
         self.nextOrdinal = nextOrdinal
         self.windows = windows
+        self.horizon = horizon
     }
 
     /// Number of records that can still get an ordinal. No replica could ever apply an entry with more records.
@@ -133,6 +142,7 @@ package struct EntrySequence: Hashable, Sendable {
         let first = nextOrdinal
         nextOrdinal = nextOrdinal + builder.recordCount
         return builder.seal(
-            ledgerTime: ledgerTime, firstOrdinal: first, windows: windows, flush: flush, timeShift: timeShift)
+            ledgerTime: ledgerTime, firstOrdinal: first, windows: windows, flush: flush, timeShift: timeShift,
+            horizon: horizon)
     }
 }

@@ -4,12 +4,12 @@ import Wire
 /// The first 64 bytes of every data entry's payload. They contain what the shard adds to the submitted records.
 ///
 /// Integers are little endian; docs/reference/entries.md has the table. After the header come `recordCount` records of
-/// 128 bytes each. Then come `sectionCount` sections, which have `sectionBytes` bytes together. Nothing else follows.
+/// 128 bytes each. Then come `sectionCount` sections, which have `sectionBytes` bytes together, and `factCount` facts.
 package struct EntryHeader: Hashable, Sendable {
     package static let size = 64
-    /// The version of the formats of entries, states and index parts. Whoever changes it also changes
+    /// The version of the formats of entries, states and memtables. Whoever changes it also changes
     /// `NodeLog.formatVersion`, so that a node does not start on an old disk.
-    package static let schema: UInt16 = 9
+    package static let schema: UInt16 = 10
 
     /// This flag is set if the entry closes the open credit batches after its records.
     package static let flushFlag: UInt32 = 1
@@ -27,10 +27,14 @@ package struct EntryHeader: Hashable, Sendable {
     /// By how many microseconds ledger time has moved further than elapsed time since the entry before. Negative if
     /// the clock went back. All running timeouts move by as much, so that they keep their length.
     package var timeShift: Int64
+    /// Apply treats the final slots and refund rows below this ordinal as absent, unless a fact names them. It is the
+    /// start of a memtable, never falls, and is not above `firstOrdinal`.
+    package var horizon: Ordinal
+    package var factCount: Int
 
     package init(
         recordCount: Int, ledgerTime: WallTime, firstOrdinal: Ordinal, sectionBytes: Int, sectionCount: Int,
-        flags: UInt32, windows: WindowState, timeShift: Int64 = 0
+        flags: UInt32, windows: WindowState, timeShift: Int64 = 0, horizon: Ordinal = .zero, factCount: Int = 0
     ) {
         self.recordCount = recordCount
         self.ledgerTime = ledgerTime
@@ -40,12 +44,14 @@ package struct EntryHeader: Hashable, Sendable {
         self.flags = flags
         self.windows = windows
         self.timeShift = timeShift
+        self.horizon = horizon
+        self.factCount = factCount
     }
 
     package var isFlush: Bool { flags & Self.flushFlag != 0 }
 
     /// Size of the whole payload in bytes, according to this header.
-    package var payloadBytes: Int { Self.size + recordCount * Instruction.size + sectionBytes }
+    package var payloadBytes: Int { Self.size + recordCount * Instruction.size + sectionBytes + factCount * Fact.size }
 
     /// Position of the record `slot` in the payload, in bytes.
     package static func recordOffset(_ slot: Int) -> Int { size + slot * Instruction.size }
@@ -59,7 +65,9 @@ package enum EntryError: Error, Hashable, Sendable, CustomStringConvertible {
     case sectionsTooLong(Int)
     case unknownFlags(UInt32)
     case windows(WindowState)
-    case reservedNotZero
+    case horizon(UInt64)
+    /// The fact at this position has a wrong format, or names no further record.
+    case fact(Int)
     case ordinalTooLarge(UInt64)
     case length(promised: Int, found: Int)
     case sectionType(UInt16)
@@ -76,7 +84,8 @@ package enum EntryError: Error, Hashable, Sendable, CustomStringConvertible {
         case .sectionsTooLong(let bytes): "\(bytes) section bytes; the limit is \(Limits.maximumSectionBytes)"
         case .unknownFlags(let flags): "unknown entry flags \(flags)"
         case .windows(let windows): "window \(windows.open) is open while window \(windows.settled) was settled last"
-        case .reservedNotZero: "reserved bytes of the entry header are not zero"
+        case .horizon(let horizon): "the horizon \(horizon) is above the first ordinal"
+        case .fact(let position): "fact \(position) is malformed, or names no further record"
         case .ordinalTooLarge(let ordinal): "ordinal \(ordinal) does not fit in \(Ordinal.bits) bits"
         case .length(let promised, let found): "the header promises \(promised) bytes, the entry has \(found)"
         case .sectionType(let type): "section type \(type) is not allowed here"
@@ -109,12 +118,13 @@ extension EntryHeader {
         guard flags & ~flushFlag == 0 else { throw .unknownFlags(flags) }
         let windows = WindowState(open: WindowID(load(36, UInt32.self)), settled: WindowID(load(40, UInt32.self)))
         guard windows.isPossible else { throw .windows(windows) }
-        let reserved = UInt64(load(44, UInt32.self)) | load(56, UInt64.self)
-        guard reserved == 0 else { throw .reservedNotZero }
+        let (factCount, horizon) = (Int(load(44, UInt32.self)), load(56, UInt64.self))
+        guard factCount <= recordCount else { throw .fact(recordCount) }
+        guard horizon <= firstOrdinal else { throw .horizon(horizon) }
         return EntryHeader(
             recordCount: recordCount, ledgerTime: WallTime(load(8, UInt64.self)), firstOrdinal: Ordinal(firstOrdinal),
             sectionBytes: sectionBytes, sectionCount: Int(load(32, UInt32.self)), flags: flags,
-            windows: windows, timeShift: load(48, Int64.self))
+            windows: windows, timeShift: load(48, Int64.self), horizon: Ordinal(horizon), factCount: factCount)
     }
 
     /// The header of a payload; `nil` if the payload does not start with a valid header.
@@ -131,8 +141,8 @@ extension EntryHeader {
         writer.u32(UInt32(sectionCount))
         writer.id(windows.open)
         writer.id(windows.settled)
-        writer.u32(0)
+        writer.u32(UInt32(factCount))
         writer.u64(UInt64(bitPattern: timeShift))
-        writer.u64(0)
+        writer.id(horizon)
     }
 }

@@ -92,7 +92,7 @@ extension Marker {
     }
 }
 
-/// Gives access to the header, records and sections in an entry's payload. `read` checks all of them once.
+/// Gives access to the header, records, sections and facts in an entry's payload. `read` checks all of them once.
 ///
 /// The view does not own the bytes of the payload. Use the view only as long as these bytes exist.
 package struct EntryView {
@@ -112,8 +112,18 @@ package struct EntryView {
             try EntrySection.check(type: type, body: body)
         }
         if let error { throw error }
+        var (facts, next) = (view.facts, 0)
+        for position in 0..<header.factCount {
+            let fact = facts.take()
+            guard (next..<header.recordCount).contains(Int(fact.record)), fact.isValid(horizon: header.horizon) else {
+                throw .fact(position)
+            }
+            next = Int(fact.record) + 1
+        }
         return view
     }
+
+    var facts: FactCursor { FactCursor(UnsafeRawBufferPointer(rebasing: payload.suffix(header.factCount * Fact.size))) }
 
     /// All sections in their order. `key` is the cluster's key for the hashes of credit batches.
     package func sections(key: SipHash) -> [EntrySection] {
@@ -128,7 +138,7 @@ package struct EntryView {
     /// Calls `body` for each section, and stops at the first error.
     private func walk(_ body: (SectionType, UnsafeRawBufferPointer) throws(WireError) -> Void) -> EntryError? {
         let start = EntryHeader.recordOffset(header.recordCount)
-        var reader = WireReader(UnsafeRawBufferPointer(rebasing: payload[start...]))
+        var reader = WireReader(UnsafeRawBufferPointer(rebasing: payload[start..<start + header.sectionBytes]))
         var found = 0
         while reader.left > 0 {
             var code: UInt16 = 0

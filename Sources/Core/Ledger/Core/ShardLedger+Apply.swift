@@ -19,10 +19,13 @@ extension ShardLedger {
         precondition(index > appliedIndex && term >= appliedTerm, "entries are applied in log order")
         precondition(header.ledgerTime > lastLedgerTime, "ledger time goes forward")
         precondition(header.firstOrdinal == nextOrdinal, "ordinals have no gap")
+        precondition(
+            header.horizon >= horizon && header.horizon.rawValue % UInt64(options.runRecords) == 0,
+            "the horizon goes forward, from the start of one memtable to that of another")
+        horizon = header.horizon
         appliedIndex = index
         appliedTerm = term
         lastLedgerTime = header.ledgerTime
-        nextOrdinal = nextOrdinal + header.recordCount
         appliedBytes += UInt64(payload.count)
         corrections.removeAll()
 
@@ -31,6 +34,7 @@ extension ShardLedger {
         for section in view.sections(key: hashKey) { apply(section) }
         closeAndSettle()
         applyRecords(view, decisions: &decisions)
+        nextOrdinal = nextOrdinal + header.recordCount
         if header.isFlush { closeBatches() }
 
         mix(index.rawValue)
@@ -99,13 +103,15 @@ extension ShardLedger {
         }
         switch marker {
         case .openDay(let day):
-            days.append(Day(day, openedAt: appliedIndex, caps: CapUsage(secret)))
+            let ordinals = nextOrdinal..<Ordinal(Ordinal.count)
+            days.append(Day(day, openedAt: appliedIndex, ordinals: ordinals, cells: options.ceilings, secret: secret))
             newestDay = day
-            products.dayOpened(day)
+            products.dayOpened(day, at: nextOrdinal)
         case .closeDay(let day):
             RareEvent.dayClosed.happened()
             let closed = days.remove(at: days.firstIndex(where: { $0.day == day })!)
-            closed.partition.isSealed = true
+            closed.ordinals = closed.ordinals.lowerBound..<nextOrdinal
+            closed.ceilings = Ceilings(count: 0, factor: 1)
             closed.caps = CapUsage(secret)
             closedDays.append(closed)
             closedDays.sort { $0.day < $1.day }

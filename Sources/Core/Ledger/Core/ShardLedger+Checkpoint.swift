@@ -1,27 +1,13 @@
 import Wire
 
 extension ShardLedger {
-    /// Encodes the state after `appliedIndex`, and the index slots that were added since the last call. A restore needs
-    /// the newest state, and the index parts of all checkpoints from `indexNeededFrom` on, oldest first.
-    /// - Parameter isFull: whether the parts contain the whole index. Then a restore needs no earlier checkpoint.
-    package func encodeCheckpoint(isFull: Bool = false) -> CheckpointContent {
+    /// Encodes the state after `appliedIndex`, and the memtables. A restore needs nothing else.
+    package func encodeCheckpoint() -> CheckpointContent {
         checkpointedBytes = appliedBytes
-        let gained = (closedDays + days).flatMap { $0.delta.drain() }
-        return isFull ? encodeWhole() : CheckpointContent(state: encodeState(), index: gained)
+        return CheckpointContent(state: encodeState(), index: memtables.flatMap { $0.encoded() })
     }
 
-    /// Encodes the state and the whole index, for a snapshot. Does not change what the next checkpoint contains.
-    package func encodeWhole() -> CheckpointContent {
-        var parts: [Slab] = []
-        for day in closedDays + days {
-            let all = IndexDelta(day.day)
-            day.partition.forEachPage { all.append($0) }
-            parts += all.drain()
-        }
-        return CheckpointContent(state: encodeState(), index: parts)
-    }
-
-    /// A hash of the whole encoded state. The state has only the counts and digests of the index. Cost: O(state).
+    /// A hash of the whole encoded state. The state has only the digest of the index. Cost: O(state).
     package var stateHash: UInt64 { hashKey.hash(encodeState()) }
 
     /// Encodes the state. All replicas produce the same bytes. docs/reference/entries.md, "State", describes them.
@@ -45,6 +31,7 @@ extension ShardLedger {
         encodeDays(&writer)
         encodeReservations(&writer)
         products.encode(into: &writer)
+        encodeIndex(&writer)
         encodeStreams(&writer)
         return Slab(writer.bytes)
     }
@@ -79,8 +66,8 @@ extension ShardLedger {
             writer.u16(0)
             writer.u32(UInt32(day.caps.rows.count))
             writer.id(day.openedAt)
-            writer.u64(UInt64(day.partition.count))
-            writer.u64(day.partition.digest)
+            writer.id(day.ordinals.lowerBound)
+            writer.id(day.ordinals.upperBound)
             writer.id(day.lastWindow)
             for row in sortedCaps(day.caps) {
                 let key = permissions.rows[Int(row.holder)].key
@@ -91,6 +78,14 @@ extension ShardLedger {
                 writer.u64(row.used)
             }
         }
+    }
+
+    private func encodeIndex(_ writer: inout WireWriter) {
+        writer.id(horizon)
+        writer.u64(memtables[memtables.count - 1].digest)
+        writer.u32(UInt32(options.runRecords))
+        writer.u32(UInt32(options.ceilings))
+        for day in days { writer.raw(UnsafeRawBufferPointer(day.ceilings.values)) }
     }
 
     /// Sorts by permission and debtor, not by slot, because a restored replica may have other slots.

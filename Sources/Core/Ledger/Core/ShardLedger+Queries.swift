@@ -1,12 +1,6 @@
 import ClearingModel
 import Wire
 
-/// What the index knows about an id: the ordinal and outcome of the record with the same fingerprint.
-package struct IndexHit: Hashable, Sendable {
-    package var ordinal: Ordinal
-    package var outcome: Outcome
-}
-
 /// Totals of one currency on one shard, in minor units.
 package struct CurrencyBalance: Hashable, Sendable {
     package var currency: UInt16
@@ -17,31 +11,6 @@ package struct CurrencyBalance: Hashable, Sendable {
 }
 
 extension ShardLedger {
-    /// Finds the record that has the fingerprint of this id; `nil` if there is none. The record may belong to another
-    /// id with the same fingerprint, so read the record and compare the ids. `nil` proves nothing if `isExpired` is
-    /// true for the day of the id.
-    package func lookup(_ id: TransactionID) -> IndexHit? {
-        let slot = keptDay(id.day)?.partition.find(fingerprint(id))
-        guard let slot, let outcome = slot.outcome else { return nil }
-        return IndexHit(ordinal: slot.ordinal, outcome: outcome)
-    }
-
-    /// Some record of the id's day. Which one depends on the cluster's secret. `nil` if the shard keeps none.
-    package func decoy(for id: TransactionID) -> Ordinal? {
-        keptDay(id.day)?.partition.neighbour(of: fingerprint(id))?.ordinal
-    }
-
-    /// Prepares `lookup` for these ids, which are usually of one day. Without this, each of them waits for main memory.
-    package func lookAhead(count: Int, _ id: (Int) -> TransactionID) {
-        guard count > 0, let partition = keptDay(id(0).day)?.partition else { return }
-        withUnsafeTemporaryAllocation(of: UInt64.self, capacity: count) { fingerprints in
-            for position in 0..<count {
-                fingerprints.initializeElement(at: position, to: fingerprint(id(position)).littleEndian)
-            }
-            partition.lookAhead(UnsafeRawBufferPointer(fingerprints), distance: 8)
-        }
-    }
-
     /// A day whose index is kept, open or closed.
     func keptDay(_ number: BusinessDay) -> Day? {
         days.first { $0.day == number } ?? closedDays.first { $0.day == number }
@@ -71,8 +40,8 @@ extension ShardLedger {
     /// The closed days whose index is still kept, ascending.
     package var retainedDays: [BusinessDay] { closedDays.map(\.day) }
 
-    /// A restore does not need the index parts of checkpoints before this log index.
-    package var indexNeededFrom: LogIndex { (closedDays + days).map(\.openedAt).min() ?? appliedIndex }
+    /// The entries that opened the retained and the open days.
+    package var dayOpenings: [LogIndex] { (closedDays + days).map(\.openedAt) }
 
     /// The markers that a leader puts into its next entry, in this order, so that the open days follow the calendar.
     /// Days are closed before others are opened. No day is opened twice, and none before the shard has the secret.

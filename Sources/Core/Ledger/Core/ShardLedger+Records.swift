@@ -8,14 +8,14 @@ final class RecordScratch {
     let fingerprints = Storage<UInt64>(repeating: 0, count: blockSize)
     /// For each fingerprint: the directory entry that leads to its page.
     let entries: Storage<UnsafePointer<UInt>>
-    let noEntry = Storage<UInt>(repeating: 0, count: 1)
+    private let noEntry = Storage<UInt>(repeating: 0, count: 1)
     let noLine = Storage<IndexSlot>(repeating: IndexSlot(fingerprint: 0, word: 0), count: IndexPartition.slotsPerLine)
     /// For each fingerprint: the first slot of its line.
     let lines: Storage<UnsafePointer<IndexSlot>>
     /// For each record: the row of its business day in `days`; −1 = the day is not open.
     let dayRows = Storage<Int8>(repeating: -1, count: blockSize)
-    let fresh = Storage<IndexSlot>(
-        repeating: IndexSlot(fingerprint: 0, word: 0), count: blockSize * Limits.maximumOpenDays)
+    /// The final slots that a block has written.
+    let finalSlots = Storage<IndexSlot>(repeating: IndexSlot(fingerprint: 0, word: 0), count: blockSize)
     /// One row for each open day.
     let days = UnsafeMutablePointer<DayRow>.allocate(capacity: Limits.maximumOpenDays)
     /// `lookAhead` stores a result here. Without a result, the compiler would remove its memory reads.
@@ -43,9 +43,7 @@ extension ShardLedger {
         let dayCount = days.count
         let firstOpen = calendar.openDays(at: view.header.ledgerTime).lowerBound
         for (number, day) in days.enumerated() {
-            let row = DayRow(
-                day, start: calendar.start(of: day.day), isClosing: day.day < firstOpen,
-                fresh: scratch.fresh.base + number * RecordScratch.blockSize)
+            let row = DayRow(day, start: calendar.start(of: day.day), isClosing: day.day < firstOpen)
             (scratch.days + number).initialize(to: row)
         }
         let context = RecordContext(
@@ -56,25 +54,35 @@ extension ShardLedger {
             cellBits: openCredits.bits.base, lineCounts: openCredits.lineCounts.base,
             ledgerTime: view.header.ledgerTime.rawValue)
         let records = view.payload.baseAddress! + EntryHeader.size
+        let first = view.header.firstOrdinal
+        var facts = view.facts
         decisions.withUnsafeMutableBufferPointer { decisions in
             var start = 0
             while start < count {
-                let end = min(start + RecordScratch.blockSize, count)
+                // A block lies in one memtable.
+                let full = Int(memtables[memtables.count - 1].from.rawValue) + options.runRecords - Int(first.rawValue)
+                let end = min(start + RecordScratch.blockSize, count, full)
                 applyBlock(
-                    records, start..<end, firstOrdinal: view.header.firstOrdinal.rawValue, dayCount: dayCount, context,
-                    template, decisions.baseAddress!)
+                    records, start..<end, firstOrdinal: first.rawValue, dayCount: dayCount, &facts, context, template,
+                    decisions.baseAddress!)
+                if end == full { beginMemtable(at: first + end) }
                 start = end
             }
         }
+        for row in 0..<dayCount where scratch.days[row].isWritten { days[row].lastWindow = template.window }
     }
 
     private func applyBlock(
-        _ records: UnsafeRawPointer, _ range: Range<Int>, firstOrdinal: UInt64, dayCount: Int, _ context: RecordContext,
-        _ template: Decision, _ decisions: UnsafeMutablePointer<Decision>
+        _ records: UnsafeRawPointer, _ range: Range<Int>, firstOrdinal: UInt64, dayCount: Int,
+        _ facts: inout FactCursor, _ context: RecordContext, _ template: Decision,
+        _ decisions: UnsafeMutablePointer<Decision>
     ) {
         let fingerprints = scratch.fingerprints.base
         let dayRows = scratch.dayRows.base
         let days = scratch.days
+        let (reader, horizon) = (index.reader, horizon.rawValue)
+        let finalSlots = scratch.finalSlots.base
+        var finalCount = 0
         lookAhead(records, range, dayCount: dayCount, context.fingerprint)
 
         var hash = runningHash
@@ -84,59 +92,50 @@ extension ShardLedger {
             let ordinal = firstOrdinal &+ UInt64(slot)
             let fingerprint = fingerprints[slot &- range.lowerBound]
             let row = Int(dayRows[slot &- range.lowerBound])
+            let fact = slot == facts.nextRecord ? facts.take() : Fact.none
             let decision = decisions + slot
             decision.pointee = template
             decision.pointee.slot = UInt16(truncatingIfNeeded: slot)
             slot &+= 1
             guard row >= 0 else {
-                let outcome = decideOther(record, ordinal, fingerprint, day: nil, context).rawValue
+                let outcome = decideOther(record, ordinal, fingerprint, day: nil, fact, context).rawValue
                 decision.pointee.outcomeCode = outcome
-                hash = Self.mixed(hash, IndexSlot.word(ordinal: ordinal, outcome: outcome, check: record.bodyCheck))
+                hash = Self.mixed(hash, ordinal ^ UInt64(outcome) << 40 ^ record.bodyCheck << 48)
                 continue
             }
-            let day = days + row
-            let target = day.pointee.reader.probe(fingerprint) ?? self.days[row].partition.makeRoom(fingerprint)
-            let found = target.pointee
-            if found.word == 0 {
-                let outcome =
-                    context.isPlainPayment(record)
-                    ? decide(record, ordinal, fingerprint, day: row, context)
-                    : decideOther(record, ordinal, fingerprint, day: row, context)
-                decision.pointee.outcomeCode = outcome.rawValue
-                let word = IndexSlot.word(ordinal: ordinal, outcome: outcome.rawValue, check: record.bodyCheck)
-                hash = Self.mixed(hash, word)
-                if outcome == .notReserved || outcome == .notFailed { continue }
-                target.pointee = IndexSlot(fingerprint: fingerprint, word: word)
-                day.pointee.add(target.pointee)
-            } else if found.outcomeCode == Outcome.reserved.rawValue,
-                let outcome = end(record.instruction, ordinal, fingerprint, day: row, context)
-            {
-                decision.pointee.outcomeCode = outcome.rawValue
-                let word = IndexSlot.word(ordinal: ordinal, outcome: outcome.rawValue, check: record.bodyCheck)
-                hash = Self.mixed(hash, word)
-                target.pointee.word = word
-                day.pointee.replace(found, by: target.pointee)
-            } else {
-                if found.outcomeCode == Outcome.voided.rawValue {
-                    noteResponse(record.instruction, ordinal)
+            let key = IndexKey(fingerprint: fingerprint, tag: context.fingerprint.tag(record.id))
+            let target = reader.probe(key) ?? index.makeRoom(key)
+            let isAbsent = target.pointee.word == 0 || target.pointee.isFinal(below: horizon)
+            let outcome: Outcome
+            if let found = isAbsent ? fact.slot(.id) : target.pointee {
+                guard found.outcomeCode == Outcome.reserved.rawValue,
+                    let ending = end(record.instruction, ordinal, fingerprint, day: row, context)
+                else {
+                    if found.outcomeCode == Outcome.voided.rawValue { noteResponse(record.instruction, ordinal) }
+                    decision.pointee.outcomeCode = found.outcomeCode
+                    decision.pointee.statusCode = SubmitStatus.needsDuplicateCheck.rawValue
+                    decision.pointee.index = found.ordinal.rawValue
+                    hash = Self.mixed(hash, found.ordinal.rawValue ^ 255 << 40)
+                    continue
                 }
-                decision.pointee.outcomeCode = found.outcomeCode
-                decision.pointee.statusCode = SubmitStatus.needsDuplicateCheck.rawValue
-                decision.pointee.index = found.ordinal.rawValue
-                hash = Self.mixed(hash, found.ordinal.rawValue | 255 << 40)
+                outcome = ending
+            } else if context.isPlainPayment(record) {
+                outcome = decide(record, ordinal, fingerprint, day: row, context)
+            } else {
+                outcome = decideOther(record, ordinal, fingerprint, day: row, fact, context)
             }
+            decision.pointee.outcomeCode = outcome.rawValue
+            hash = Self.mixed(hash, ordinal ^ UInt64(outcome.rawValue) << 40 ^ record.bodyCheck << 48)
+            if outcome == .notReserved || outcome == .notFailed { continue }
+            target.pointee = IndexSlot(key, ordinal: Ordinal(ordinal), outcome: outcome)
+            days[row].isWritten = true
+            if outcome == .reserved { continue }
+            days[row].ceilings.raise(to: record.id)
+            finalSlots[finalCount] = target.pointee
+            finalCount &+= 1
         }
         runningHash = hash
-
-        for row in 0..<dayCount where days[row].freshCount > 0 {
-            self.days[row].partition.inserted(
-                days[row].freshCount - days[row].replacedCount, digest: days[row].freshDigest)
-            self.days[row].delta.append(UnsafeBufferPointer(start: days[row].fresh, count: days[row].freshCount))
-            self.days[row].lastWindow = template.window
-            days[row].freshCount = 0
-            days[row].replacedCount = 0
-            days[row].freshDigest = 0
-        }
+        memtables[memtables.count - 1].append(UnsafeBufferPointer(start: finalSlots, count: finalCount))
     }
 
     /// Decides a plain payment whose fingerprint is new, and books or reserves it.
@@ -182,16 +181,16 @@ extension ShardLedger {
         let dayRows = scratch.dayRows.base
         let days = scratch.days
         let noLine = UnsafePointer(scratch.noLine.base)
-        let noEntry = UnsafePointer(scratch.noEntry.base)
+        let reader = index.reader
         let count = range.count
         var i = 0
         while i < count {
             let id = RecordView(range.lowerBound &+ i, of: records).id
-            let value = fingerprint(id.parties, id.dayAndSequence)
+            let value = fingerprint(id)
             let wanted = id.day.rawValue
             var row = dayCount &- 1
             while row >= 0, days[row].day != wanted { row &-= 1 }
-            entries[i] = row < 0 ? noEntry : UnsafePointer(days[row].reader.entry(value))
+            entries[i] = UnsafePointer(reader.entry(value))
             fingerprints[i] = value
             dayRows[i] = Int8(truncatingIfNeeded: row)
             i &+= 1
@@ -222,13 +221,15 @@ extension ShardLedger {
     /// - Parameter day: the position of the id's business day in `days`; `nil` = the day is not open.
     @inline(never)
     private func decideOther(
-        _ record: RecordView, _ ordinal: UInt64, _ fingerprint: UInt64, day: Int?, _ context: RecordContext
+        _ record: RecordView, _ ordinal: UInt64, _ fingerprint: UInt64, day: Int?, _ fact: Fact,
+        _ context: RecordContext
     ) -> Outcome {
         let instruction = record.instruction
         if instruction.error != nil || !routesHere(record) { return .unsupported }
         guard let day else { return instruction.id.day <= newestDay ? .dayClosed : .dayNotOpen }
         if instruction.act?.isEnd == true { return .notReserved }
-        return decideProduct(NewRecord(view: record, ordinal: ordinal, fingerprint: fingerprint, day: day), context)
+        let new = NewRecord(view: record, ordinal: ordinal, fingerprint: fingerprint, day: day, fact: fact)
+        return decideProduct(new, context)
     }
 
     /// Whether this shard decides a record, by its id. For the debtors that it knows, their accounts say so.

@@ -2,34 +2,12 @@ import ClearingModel
 import Wire
 
 extension ShardLedger {
-    /// Restores the ledger that encoded `state`. `deltas` are the index parts of this checkpoint and of all earlier
-    /// checkpoints that are still needed, oldest first.
-    ///
-    /// The restored ledger behaves like the original, and has the same hash. Everything that is read is checked.
-    package convenience init(
-        restoring state: Slab, deltas: [Slab], shard: ShardID, cluster: ClusterID, slots: SlotMap, shardCount: Int,
-        options: LedgerOptions = LedgerOptions()
-    ) throws(CheckpointError) {
-        // The state contains the real calendar, which replaces this one.
-        self.init(
-            shard: shard, cluster: cluster, slots: slots, shardCount: shardCount, calendar: ClearingCalendar(),
-            options: options)
-        try restoreState(state)
-        for delta in deltas {
-            var index = IndexRestore()
-            try index.add(delta.bytes, to: self)
-            withExtendedLifetime(delta) {}
-            try index.end()
-        }
-        try finishRestore()
-    }
-
-    /// Reads the state into this ledger, which must be new.
-    func restoreState(_ state: Slab) throws(CheckpointError) {
+    /// Reads the state into this ledger, which must be new. Returns the digest that the index must have.
+    func restoreState(_ state: Slab) throws(CheckpointError) -> UInt64 {
         var reader = WireReader(state.bytes)
         defer { withExtendedLifetime(state) {} }
         try CheckpointError.checkHead(&reader, shard: shard, shardCount: shardCount, cluster: cluster)
-        var retained = 0
+        var (retained, digest) = (0, UInt64(0))
         do throws(WireError) {
             appliedIndex = try reader.id()
             appliedTerm = try reader.id()
@@ -45,22 +23,34 @@ extension ShardLedger {
             try restoreWindows(&reader)
             retained = try restoreDays(&reader)
             try restoreReservations(&reader)
-            try products.restore(&reader, newestDay: newestDay)
+            try products.restore(&reader, reserved: reservations.numbers.map { reservations[$0].record })
+            digest = try restoreIndex(&reader)
             try restoreStreams(&reader)
             try reader.expectEnd()
         } catch { throw .malformed(error) }
         guard retained == options.retainedClosedDays else {
             throw .otherRetention(kept: retained, configured: options.retainedClosedDays)
         }
+        return digest
     }
 
-    /// Compares the index with the counts and digests from the state. Afterwards the ledger is complete.
-    func finishRestore() throws(CheckpointError) {
-        for day in closedDays + days where (day.partition.count, day.partition.digest) != day.wanted {
-            throw .indexIncomplete(day: day.day, wanted: day.wanted.count, found: day.partition.count)
+    private func restoreIndex(_ reader: inout WireReader) throws(WireError) -> UInt64 {
+        horizon = try reader.id()
+        let digest = try reader.u64()
+        let (runRecords, cells) = (try reader.u32(), try reader.u32())
+        guard runRecords == options.runRecords, cells == options.ceilings else {
+            throw .invalid(field: "size of memtables or ceilings", value: UInt64(runRecords))
         }
-        for day in closedDays { day.partition.isSealed = true }
-        reserveRestored()
+        guard horizon <= nextOrdinal, horizon.rawValue % UInt64(runRecords) == 0 else {
+            throw .invalid(field: "horizon", value: horizon.rawValue)
+        }
+        for day in days {
+            UnsafeMutableRawBufferPointer(day.ceilings.values).copyMemory(from: try reader.raw(Int(cells) * 8))
+            #if SUANPAN_MUTATIONS
+                if Mutation.active == .ceilingForgottenAtRestore { day.ceilings.values.update(repeating: 0) }
+            #endif
+        }
+        return digest
     }
 
     private func restoreDirectory(_ reader: inout WireReader) throws(WireError) {
@@ -109,10 +99,16 @@ extension ShardLedger {
                 throw .invalid(field: "business day", value: UInt64(number.rawValue))
             }
             let caps = Int(try reader.u32())
-            let day = Day(number, openedAt: try reader.id(), caps: CapUsage(secret))
-            let count = try reader.u64()
-            guard count <= 1 << UInt64(Ordinal.bits) else { throw .invalid(field: "index count", value: count) }
-            day.wanted = (Int(count), try reader.u64())
+            let (openedAt, first, end): (LogIndex, Ordinal, Ordinal) = (
+                try reader.id(), try reader.id(), try reader.id()
+            )
+            let isClosed = position < closed
+            guard first <= min(end, nextOrdinal), isClosed ? end <= nextOrdinal : end.rawValue == Ordinal.count else {
+                throw .invalid(field: "ordinals of a day", value: first.rawValue)
+            }
+            let day = Day(
+                number, openedAt: openedAt, ordinals: first..<end, cells: isClosed ? 0 : options.ceilings,
+                secret: secret)
             day.lastWindow = try reader.id()
             for _ in 0..<caps {
                 let key = PermissionKey(
@@ -127,7 +123,7 @@ extension ShardLedger {
                 else { throw .invalid(field: "daily sum", value: used) }
                 day.caps.add(used, holder: permission, debtor: debtor)
             }
-            if position < closed { closedDays.append(day) } else { days.append(day) }
+            if isClosed { closedDays.append(day) } else { days.append(day) }
         }
         return retained
     }

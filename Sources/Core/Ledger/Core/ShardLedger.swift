@@ -7,7 +7,11 @@ package struct LedgerOptions: Hashable, Sendable {
     package var retainedClosedDays: Int
     package var checkpointIntervalBytes: Int
     /// The bits of a fingerprint that are kept: all, except in tests that need two ids with the same fingerprint.
+    /// Such tests need 0 `ceilings`: an id above its ceiling is not compared with the keys in the runs.
     package var fingerprintMask: UInt64
+    /// Ordinals in a memtable, and cells of ceilings for each open day.
+    package var runRecords = Limits.runRecords
+    package var ceilings = Limits.ceilings
     /// Number of payments that may be reserved at the same time.
     package var reservations: Int
     package var products: ProductLimits
@@ -38,15 +42,15 @@ package struct LedgerOptions: Hashable, Sendable {
 ///     windows and their reports           ◄───┤  headers, creditBatch sections
 ///     participants, permissions, calendar ◄───┤  directoryUpdate sections
 ///     blocks                              ◄───┤  directoryUpdate sections
-///     open days and their indexes         ◄───┤  openDay and closeDay sections, records
+///     open days and the index             ◄───┤  openDay and closeDay sections, records
 ///     reservations                        ◄───┤  records
 ///     what products keep                  ◄───┤  records, openDay sections
 ///     positions in each window            ◄───┤  records, creditBatch sections
 ///     open and unconfirmed credit batches ◄───┘  records, flush mark, creditConfirmation and creditRestart sections
 ///
 /// The same entries give the same state on every replica, byte for byte (`stateHash`). For this reason the ledger never
-/// reads a clock, a disk or a random source. The ledger is a class with one owner and is never copied, because the
-/// index is large. docs/reference/entries.md has the rules and the formats.
+/// reads a clock, a disk or a random source. The ledger is a class with one owner and is never copied, because its
+/// tables are large. docs/reference/entries.md has the rules and the formats.
 package final class ShardLedger {
     package let shard: ShardID
     package let cluster: ClusterID
@@ -106,6 +110,14 @@ package final class ShardLedger {
     /// The newest day that was ever opened; 0 = none.
     var newestDay = BusinessDay(0)
 
+    // The index: see ShardLedger+Index.swift
+    /// The horizon in the header of the last entry.
+    package internal(set) var horizon = Ordinal.zero
+    /// Ascending, without a gap. The last one is open.
+    package internal(set) var memtables = [Memtable(from: .zero, digest: 0, ceilings: nil)]
+    /// The reserved slots, and the final slots of the memtables.
+    let index = IndexPartition()
+
     /// Payments of open days that wait for authorisation.
     let reservations: ReservationTable
     /// How much of each debtor's funds each other participant keeps reserved. It follows from `reservations`.
@@ -159,7 +171,7 @@ package final class ShardLedger {
 
     /// The values from which a new leader continues to count its entries.
     package var sequence: EntrySequence {
-        EntrySequence(ledgerTime: lastLedgerTime, nextOrdinal: nextOrdinal, windows: windowState)
+        EntrySequence(ledgerTime: lastLedgerTime, nextOrdinal: nextOrdinal, windows: windowState, horizon: horizon)
     }
 
     /// Whether all replicas take a checkpoint at this log index. `encodeCheckpoint` sets this to false again.

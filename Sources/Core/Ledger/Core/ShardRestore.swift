@@ -1,83 +1,19 @@
 import ClearingModel
 import Wire
 
-/// Reads an index section that arrives in pieces of any size. The section has heads and slots of 16 bytes each.
-struct IndexRestore {
-    private static let unit = 16
-    private var carry: [UInt8] = []
-    /// Number of slots that are still to come in the current part.
-    private var left = 0
-    /// The day of these slots; `nil` if the shard no longer keeps it.
-    private var day: Day?
-
-    mutating func add(_ bytes: UnsafeRawBufferPointer, to ledger: ShardLedger) throws(CheckpointError) {
-        var bytes = bytes
-        do throws(WireError) {
-            if !carry.isEmpty {
-                let missing = min(Self.unit - carry.count, bytes.count)
-                carry.append(contentsOf: bytes[..<missing])
-                bytes = UnsafeRawBufferPointer(rebasing: bytes[missing...])
-                guard carry.count == Self.unit else { return }
-                let unit = Slab(carry)
-                carry = []
-                try take(unit.bytes, ledger)
-                withExtendedLifetime(unit) {}
-            }
-            let whole = bytes.count / Self.unit * Self.unit
-            try take(UnsafeRawBufferPointer(rebasing: bytes[..<whole]), ledger)
-            carry.append(contentsOf: bytes[whole...])
-        } catch { throw .malformed(error) }
-    }
-
-    /// Call this at the end of the section. Throws an error if the last part is incomplete.
-    func end() throws(CheckpointError) {
-        guard left == 0, carry.isEmpty else {
-            throw .malformed(.invalid(field: "end of an index section", value: UInt64(left)))
-        }
-    }
-
-    private mutating func take(_ units: UnsafeRawBufferPointer, _ ledger: ShardLedger) throws(WireError) {
-        var reader = WireReader(units)
-        while reader.left > 0 {
-            guard left > 0 else {
-                let head = try IndexDelta.readHead(&reader)
-                left = head.count
-                day = ledger.keptDay(head.day)
-                continue
-            }
-            let count = min(left, reader.left / Self.unit, RecordScratch.blockSize)
-            left -= count
-            try insert(try reader.raw(count * Self.unit))
-        }
-    }
-
-    private func insert(_ block: UnsafeRawBufferPointer) throws(WireError) {
-        day?.partition.lookAhead(block)
-        var reader = WireReader(block)
-        while reader.left > 0 {
-            let slot = IndexSlot(fingerprint: try reader.u64(), word: try reader.u64())
-            guard slot.outcome != nil else { throw .invalid(field: "index slot", value: slot.word) }
-            guard let day, !day.partition.insert(slot), let known = day.partition.find(slot.fingerprint), known != slot
-            else { continue }
-            // The end of a reservation has replaced its slot. Otherwise no two slots have the same fingerprint.
-            let (older, newer) = known.ordinal < slot.ordinal ? (known, slot) : (slot, known)
-            guard older.outcome == .reserved else { throw .invalid(field: "index slot", value: slot.word) }
-            #if SUANPAN_MUTATIONS
-                if Mutation.active == .restoreOlderSlot {
-                    day.partition.replace(older)
-                    continue
-                }
-            #endif
-            day.partition.replace(newer)
-        }
-    }
-}
-
-/// Restores a shard's ledger while its snapshot is still arriving. The whole state is read at once. The index is read
-/// in pieces of any size. So the event loop can do other work between two pieces.
+/// Restores a shard's ledger from a checkpoint, or from a snapshot that is still arriving. The whole state is read at
+/// once. The memtables are read in pieces of any size. So the event loop can do other work between two pieces.
+///
+/// The restored ledger behaves like the original, and has the same hash. Everything that is read is checked.
 package struct ShardRestore {
     private let ledger: ShardLedger
-    private var index = IndexRestore()
+    /// The digest that the index must have.
+    private let digest: UInt64
+    private var memtables: [Memtable] = []
+    /// Number of slots and rows that are still to come for the last memtable.
+    private var left = (slots: 0, rows: 0)
+    /// The beginning of a head, slot or row whose other bytes come with the next piece.
+    private var carry: [UInt8] = []
 
     package init(
         state: Slab, shard: ShardID, cluster: ClusterID, slots: SlotMap, shardCount: Int,
@@ -87,17 +23,76 @@ package struct ShardRestore {
         ledger = ShardLedger(
             shard: shard, cluster: cluster, slots: slots, shardCount: shardCount, calendar: ClearingCalendar(),
             options: options)
-        try ledger.restoreState(state)
+        digest = try ledger.restoreState(state)
     }
 
     package mutating func add(_ bytes: UnsafeRawBufferPointer) throws(CheckpointError) {
-        try index.add(bytes, to: ledger)
+        let piece = Slab(carry + bytes)
+        defer { withExtendedLifetime(piece) {} }
+        var reader = WireReader(piece.bytes)
+        do throws(WireError) { while try take(&reader) {} } catch { throw .malformed(error) }
+        carry = Array(piece.bytes.suffix(reader.left))
     }
 
-    /// Returns the ledger, if its index has the counts and digests from the state. Call this once.
+    /// Reads a head, some slots or a row. Returns `false` if too few bytes are left.
+    private mutating func take(_ reader: inout WireReader) throws(WireError) -> Bool {
+        let size = ledger.options.runRecords
+        guard let memtable = memtables.last, left != (0, 0) else {
+            guard reader.left >= Memtable.headBytes else { return false }
+            let (from, digest): (Ordinal, UInt64) = (try reader.id(), try reader.u64())
+            left = (try reader.count("slots", atMost: size), try reader.count("refund rows", atMost: size))
+            let follows = memtables.last.map { $0.from + size == from && $0.digest == digest }
+            guard try reader.u64() == 0, from <= ledger.nextOrdinal, follows ?? (from <= ledger.horizon) else {
+                throw .invalid(field: "memtable", value: from.rawValue)
+            }
+            memtables.append(Memtable(from: from, digest: digest, ceilings: nil))
+            return true
+        }
+        let end = min(memtable.from + size, ledger.nextOrdinal)
+        guard left.slots == 0 else { return try takeSlots(&reader, into: memtable, below: end) }
+        guard reader.left >= MemoryLayout<RefundRow>.size else { return false }
+        let row = try reader.raw(MemoryLayout<RefundRow>.size).loadUnaligned(as: RefundRow.self)
+        guard (memtable.from..<end).contains(row.item.ordinal), row.sum.refunded <= row.sum.amount else {
+            throw .invalid(field: "refund row", value: row.word)
+        }
+        memtable.store(row)
+        left.rows -= 1
+        return true
+    }
+
+    private mutating func takeSlots(
+        _ reader: inout WireReader, into memtable: Memtable, below end: Ordinal
+    ) throws(WireError) -> Bool {
+        let size = MemoryLayout<IndexSlot>.size
+        let bytes = try reader.raw(min(left.slots, reader.left / size, RecordScratch.blockSize) * size)
+        ledger.index.lookAhead(bytes)
+        let slots = UnsafeMutableBufferPointer(start: ledger.scratch.finalSlots.base, count: bytes.count / size)
+        UnsafeMutableRawBufferPointer(slots).copyMemory(from: bytes)
+        var next = memtable.slotsEnd
+        for slot in slots {
+            guard slot.outcome != nil, slot.outcome != .reserved, next <= slot.ordinal, slot.ordinal < end else {
+                throw .invalid(field: "index slot", value: slot.word)
+            }
+            next = slot.ordinal.next
+            ledger.index.store(slot)
+        }
+        memtable.append(UnsafeBufferPointer(slots))
+        left.slots -= slots.count
+        return !slots.isEmpty
+    }
+
+    /// Returns the ledger, if the memtables reach up to its state and have its digest. Call this once.
     package func finish() throws(CheckpointError) -> ShardLedger {
-        try index.end()
-        try ledger.finishRestore()
+        let next = ledger.nextOrdinal.rawValue
+        guard left == (0, 0), carry.isEmpty, let open = memtables.last, open.digest == digest,
+            open.from.rawValue == next - next % UInt64(ledger.options.runRecords)
+        else { throw .indexIncomplete }
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .forgetRefundSums { for memtable in memtables { memtable.forgetRows() } }
+        #endif
+        ledger.memtables = memtables
+        ledger.index.floor = ledger.border
+        ledger.reserveRestored()
         return ledger
     }
 }

@@ -25,6 +25,8 @@ package struct SipHash: Hashable, Sendable {
         case audiences = 3
         /// The payments of which something was refunded.
         case refunds = 4
+        /// The senders that share a ceiling.
+        case ceilings = 5
     }
 
     /// The hash for one purpose. Its key is made from the secret, and reveals nothing about other keys.

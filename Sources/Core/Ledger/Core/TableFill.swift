@@ -3,7 +3,7 @@ import ClearingModel
 /// How full one of a ledger's bounded tables is.
 package struct TableFill: Hashable, Sendable {
     package enum Table: String, CaseIterable, Sendable {
-        case reservations, refunds, ordinals, windows, participants, permissions, merchants, blocks, days
+        case reservations, ordinals, windows, participants, permissions, merchants, blocks, days
     }
 
     package let table: Table
@@ -26,7 +26,6 @@ extension ShardLedger {
         return [
             TableFill(.days, late, of: 2),
             TableFill(.reservations, reservations.count + waiting, of: options.reservations),
-            products.refunds.fill,
             TableFill(.ordinals, nextOrdinal.rawValue, of: Ordinal.count),
         ]
     }

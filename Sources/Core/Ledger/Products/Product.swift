@@ -10,6 +10,7 @@ struct NewRecord {
     let fingerprint: UInt64
     /// The position of the id's business day in `days`.
     let day: Int
+    let fact: Fact
 }
 
 extension ShardLedger {
@@ -18,7 +19,7 @@ extension ShardLedger {
         switch record.view.instruction.product {
         case .refund(let refund): decide(refund, in: record, context)
         case .signing: decideSigning(record, context)
-        case .resumption(let resumption): decide(resumption, day: record.day)
+        case .resumption(let resumption): decide(resumption, record.fact)
         // The index makes the first claim the only one.
         case .claim: .noted
         // Its payment has not come. This outcome is not stored, so the id stays free.
@@ -34,6 +35,11 @@ extension ShardLedger {
     func pay(_ record: NewRecord, _ payment: CheckedPayment, _ context: RecordContext) -> Outcome {
         pay(record.view, record.ordinal, record.fingerprint, payment, day: record.day, context)
     }
+
+    /// The record with this ordinal has ended a reserved payment.
+    func endProduct(_ payment: Instruction, as outcome: Outcome, at ordinal: UInt64) {
+        if payment.kindCode == InstructionKind.refund.rawValue { endRefund(payment, as: outcome, at: ordinal) }
+    }
 }
 
 /// What products keep in the state of a shard.
@@ -44,19 +50,15 @@ struct ProductState {
 
     mutating func learn(_ secret: ClusterSecret) { refunds.key = SipHash(.refunds, of: secret) }
 
-    mutating func dayOpened(_ day: BusinessDay) { refunds.forget(newest: day) }
-
-    /// A reserved payment was not accepted.
-    mutating func released(_ payment: Instruction) {
-        if let refund = payment.refund { refunds.release(refund, in: payment) }
-    }
+    mutating func dayOpened(_ day: BusinessDay, at ordinal: Ordinal) { refunds.dayOpened(day, at: ordinal) }
 
     /// About as many bytes as `encode` writes.
-    var encodedSize: Int { refunds.count * RefundSums.rowBytes }
+    var encodedSize: Int { refunds.held.count * 40 }
 
     func encode(into writer: inout WireWriter) { refunds.encode(into: &writer) }
 
-    mutating func restore(_ reader: inout WireReader, newestDay: BusinessDay) throws(WireError) {
-        try refunds.restore(&reader, newest: newestDay)
+    /// - Parameter reserved: the payments that wait for authorisation.
+    mutating func restore(_ reader: inout WireReader, reserved: [Instruction]) throws(WireError) {
+        try refunds.restore(&reader, reserved: reserved.filter { $0.kind == .refund })
     }
 }

@@ -8,163 +8,115 @@ import Wire
 //     60    that would be 120 of 100        refundExceeded
 //     40    100 of 100 are refunded         accepted
 
-/// What participants of this shard have refunded of each payment.
+/// What a participant has refunded of one payment.
 ///
-/// The shard does not know the payments themselves, because other shards decide them. So the first refund says what the
+/// The shard does not know the payment itself, because another shard decides it. So the first refund says what the
 /// payment was, and later ones must say the same.
+struct RefundSum: BitwiseCopyable {
+    /// The amount of the original.
+    var amount: UInt64 = 0
+    /// Refunds that are accepted or reserved.
+    var refunded: UInt64 = 0
+}
+
+/// A sum as memtables and runs have it, in 32 bytes.
+struct RefundRow: BitwiseCopyable {
+    var fingerprint: UInt64 = 0
+    /// The ordinal of the last change (48), and the day of the original (16).
+    var word: UInt64 = 0
+    var sum = RefundSum()
+
+    var key: IndexKey { IndexKey(fingerprint: fingerprint, tag: word & ~IndexSlot.ordinalMask) }
+    var item: IndexItem { IndexItem(word: word, amount: sum.amount, refunded: sum.refunded) }
+    var digest: UInt64 {
+        IndexSlot.digest(IndexSlot.digest(IndexSlot.digest(fingerprint, word), sum.amount), sum.refunded)
+    }
+}
+
+/// What the state has of refunds. The rows themselves are in the memtables and runs.
 struct RefundSums {
-    /// A payment of which something was refunded. In a state, it has the same bytes as here.
-    private struct Row: BitwiseCopyable {
-        /// The first and the second half of the payment's id.
-        var parties: UInt64 = 0
-        var dayAndSequence: UInt64 = 0
-        /// The refunding participant. Nobody else can send its refunds. A participant that was not paid may claim
-        /// anything: it has a row of its own.
-        var participant: UInt64 = 0
-        /// The amount of the original.
-        var amount: UInt64 = 0
-        /// Refunds that are accepted or reserved.
-        var refunded: UInt64 = 0
+    /// An original, and the participant that refunds it. Nobody else can send its refunds. A participant that was not
+    /// paid may claim anything: it has a row of its own.
+    struct Subject: Hashable, Comparable {
+        var parties: UInt64
+        var dayAndSequence: UInt64
+        var participant: UInt64
 
         var day: BusinessDay { BusinessDay(UInt16(truncatingIfNeeded: dayAndSequence)) }
-        /// Who refunds, or its sponsor.
-        var holder: ParticipantID { ParticipantID(UInt32(truncatingIfNeeded: participant)).direct }
 
-        init() {}
-
-        init(_ refund: Refund, in record: Instruction) {
-            (parties, dayAndSequence) = (refund.original.parties, refund.original.dayAndSequence)
-            participant = UInt64(record.id.debtor.rawValue)
-            amount = refund.originalAmount
+        static func < (a: Subject, b: Subject) -> Bool {
+            (a.dayAndSequence, a.parties, a.participant) < (b.dayAndSequence, b.parties, b.participant)
         }
-
-        init(decoding reader: inout WireReader) throws(WireError) {
-            parties = try reader.u64()
-            dayAndSequence = try reader.u64()
-            participant = try reader.u64()
-            amount = try reader.u64()
-            refunded = try reader.u64()
-        }
-    }
-
-    static let rowBytes = MemoryLayout<Row>.size
-
-    /// The payments of one business day, in the order of their first refunds.
-    private struct Day {
-        let day: BusinessDay
-        let table = NumberTable()
-        let rows = Storage(repeating: Row(), count: 0)
     }
 
     /// Clients choose the ids. The key of their hashes comes from the cluster's secret.
     var key: SipHash
-    private let room: Int
     private let keptDays: Int
-    /// Ascending.
-    private var days: [Day] = []
-    /// Number of payments in all days.
-    private(set) var count = 0
-    /// The same for each participant that refunds them, together with those that it sponsors.
-    private var held: [ParticipantID: Int] = [:]
+    /// The days that were opened lately, ascending, with the ordinal of the first record after each opening.
+    private var openings: [(day: BusinessDay, ordinal: Ordinal)] = []
+    /// The sums that have reserved refunds, and how many. They stay in memory, because a `queryOrVoid` can end a refund
+    /// without naming the original. So no leader could look the row up.
+    fileprivate(set) var held: [Subject: (sum: RefundSum, reservations: Int)] = [:]
 
     init(_ limits: ProductLimits) {
         key = SipHash(.refunds, of: .none)
-        room = limits.refundedPayments
         keptDays = limits.refundDays
     }
 
-    /// The rows in use, and the room that the participant with the most rows must leave to the others. When this is all
-    /// the room, its refunds are refused.
-    var fill: TableFill { TableFill(.refunds, count + (held.values.max() ?? 0), of: room) }
+    var firstKept: Ordinal? { openings.first?.ordinal }
 
-    /// Why a refund must not be accepted; `nil` = it may be.
-    ///
-    /// - Parameter newest: the newest business day that was ever opened.
-    func refusal(of refund: Refund, in record: Instruction, newest: BusinessDay) -> Outcome? {
-        let row = Row(refund, in: record)
-        guard isKept(row.day, newest) else { return .notRefundable }
-        let position = find(row)
-        let known = position.map { days[$0.day].rows[$0.row] } ?? row
-        if known.refunded > 0, known.amount != row.amount { return .refundExceeded }
-        if record.amount > row.amount - known.refunded { return .refundExceeded }
-        // One participant never takes the room of the others.
-        let isFull = position == nil && held[row.holder, default: 0] >= room - count
-        return isFull ? .notRefundable : nil
+    mutating func dayOpened(_ day: BusinessDay, at ordinal: Ordinal) {
+        openings.append((day, ordinal))
+        openings.removeAll { Int(day.rawValue) - Int($0.day.rawValue) > keptDays }
     }
 
-    /// Counts a refund that is accepted or reserved now.
-    mutating func add(_ refund: Refund, in record: Instruction) {
-        var row = Row(refund, in: record)
-        let position = find(row)
-        if let position { row.refunded = days[position.day].rows[position.row].refunded }
-        row.refunded += record.amount
-        if let position { days[position.day].rows[position.row] = row } else { insert(row) }
+    /// The first ordinal that can have changed a row about a payment of this day. `nil` if such a payment cannot be
+    /// refunded now. Another shard may have opened the next day already.
+    fileprivate func firstOrdinal(of day: BusinessDay) -> Ordinal? {
+        guard let newest = openings.last?.day, Int(newest.rawValue) - Int(day.rawValue) < keptDays else { return nil }
+        return openings.first { Int($0.day.rawValue) + 1 >= Int(day.rawValue) }?.ordinal
     }
 
-    /// A reserved refund was not accepted. The row stays, also if nothing is refunded now.
-    mutating func release(_ refund: Refund, in record: Instruction) {
-        // Meanwhile the day of the payment may have become too old.
-        guard let position = find(Row(refund, in: record)) else { return }
-        days[position.day].rows[position.row].refunded -= record.amount
-    }
-
-    /// A business day was opened, so an earlier one may be too old now.
-    mutating func forget(newest: BusinessDay) {
-        while let first = days.first, !isKept(first.day, newest) {
-            for number in 0..<first.rows.count { held[first.rows[number].holder, default: 0] -= 1 }
-            count -= first.rows.count
-            days.removeFirst()
-        }
-    }
-
-    /// Whether payments of this day can be refunded. Another shard may have opened the next day already.
-    private func isKept(_ day: BusinessDay, _ newest: BusinessDay) -> Bool {
-        (-1..<keptDays).contains(Int(newest.rawValue) - Int(day.rawValue))
-    }
-
-    // MARK: Rows
-
-    private func hash(_ row: Row) -> UInt64 {
-        withUnsafeBytes(of: (row.parties, row.dayAndSequence, row.participant)) { key.hash($0) }
-    }
-
-    private func find(_ row: Row) -> (day: Int, row: Int)? {
-        guard let day = days.firstIndex(where: { $0.day == row.day }) else { return nil }
-        let number = days[day].table.find(hash(row))
-        return number < 0 ? nil : (day, number)
-    }
-
-    private mutating func insert(_ row: Row) {
-        let position = days.partitionPoint { $0.day < row.day }
-        if position == days.count || days[position].day != row.day { days.insert(Day(day: row.day), at: position) }
-        days[position].table.insert(hash(row), days[position].rows.count)
-        days[position].rows.append(row)
-        held[row.holder, default: 0] += 1
-        count += 1
+    fileprivate func key(of subject: Subject) -> IndexKey {
+        IndexKey(fingerprint: withUnsafeBytes(of: subject) { key.hash($0) }, tag: subject.dayAndSequence << 48)
     }
 
     // MARK: State
 
     /// docs/reference/entries.md, "State", describes the bytes.
     func encode(into writer: inout WireWriter) {
-        writer.u32(UInt32(count))
-        // There may be thousands of rows, so they are copied in one piece.
-        for day in days {
-            writer.raw(UnsafeRawBufferPointer(UnsafeBufferPointer(start: day.rows.base, count: day.rows.count)))
+        writer.u32(UInt32(openings.count))
+        for (day, ordinal) in openings {
+            writer.id(day)
+            writer.id(ordinal)
+        }
+        writer.u32(UInt32(held.count))
+        for (subject, row) in held.sorted(by: { $0.key < $1.key }) {
+            withUnsafeBytes(of: (subject, row.sum)) { writer.raw($0) }
         }
     }
 
-    mutating func restore(_ reader: inout WireReader, newest: BusinessDay) throws(WireError) {
-        for _ in 0..<(try reader.count("refunded payments", atMost: room)) {
-            let row = try Row(decoding: &reader)
-            guard isKept(row.day, newest), row.day >= days.last?.day ?? row.day, row.refunded <= row.amount,
-                find(row) == nil
-            else { throw .invalid(field: "refunded payment", value: row.participant) }
-            insert(row)
+    mutating func restore(_ reader: inout WireReader, reserved: [Instruction]) throws(WireError) {
+        for _ in 0..<(try reader.count("openings of days", atMost: keptDays + 1)) {
+            openings.append((try reader.id(), try reader.id()))
         }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .forgetRefundSums { (days, count, held) = ([], 0, [:]) }
-        #endif
+        var counts = Dictionary(reserved.map { (Subject($0), 1) }, uniquingKeysWith: +)
+        for _ in 0..<(try reader.count("refunded payments", atMost: counts.count)) {
+            let (subject, sum) = try reader.raw(40).loadUnaligned(as: (Subject, RefundSum).self)
+            guard sum.refunded <= sum.amount, let count = counts.removeValue(forKey: subject) else {
+                throw .invalid(field: "refunded payment", value: subject.participant)
+            }
+            held[subject] = (sum, count)
+        }
+        guard counts.isEmpty else { throw .invalid(field: "reserved refunds", value: UInt64(counts.count)) }
+    }
+}
+
+extension RefundSums.Subject {
+    fileprivate init(_ refund: Instruction) {
+        self.init(
+            parties: refund.relatedID.parties, dayAndSequence: refund.relatedID.dayAndSequence,
+            participant: UInt64(refund.id.debtor.rawValue))
     }
 }
 
@@ -174,10 +126,63 @@ extension ShardLedger {
         var payment = CheckedPayment()
         let checked = context.check(record.view, scratch.days + record.day, &payment)
         guard checked == .accepted else { return checked }
-        let instruction = record.view.instruction
-        if let refusal = products.refunds.refusal(of: refund, in: instruction, newest: newestDay) { return refusal }
+        let subject = RefundSums.Subject(record.view.instruction)
+        guard products.refunds.firstOrdinal(of: subject.day) != nil else { return .notRefundable }
+        let key = products.refunds.key(of: subject)
+        let held = products.refunds.held[subject]
+        var recent = held?.sum ?? newestRow(key, from: horizon)?.sum
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .factBeatsMemory { recent = record.fact.row ?? recent }
+            if Mutation.active == .dropReservedRefundRow { recent = newestRow(key, from: horizon)?.sum }
+        #endif
+        if recent == nil, record.fact.row != nil { RareEvent.rowFromFact.happened() }
+        recent = recent ?? record.fact.row
+        let (known, stated) = (recent ?? RefundSum(), refund.originalAmount)
+        if known.refunded > 0, known.amount != stated { return .refundExceeded }
+        if record.view.amount > stated - known.refunded { return .refundExceeded }
         let outcome = pay(record, payment, context)
-        if outcome == .accepted || outcome == .reserved { products.refunds.add(refund, in: instruction) }
+        guard outcome == .accepted || outcome == .reserved else { return outcome }
+        let sum = RefundSum(amount: stated, refunded: known.refunded + record.view.amount)
+        store(
+            sum, of: subject, key, reservations: (held?.reservations ?? 0) + (outcome == .reserved ? 1 : 0),
+            record.ordinal)
         return outcome
+    }
+
+    /// Every end gives the row a new ordinal, so that apply still finds it when it is not held any more.
+    func endRefund(_ refund: Instruction, as outcome: Outcome, at ordinal: UInt64) {
+        let subject = RefundSums.Subject(refund)
+        guard var (sum, reservations) = products.refunds.held[subject] else {
+            preconditionFailure("a reserved refund has its row in memory")
+        }
+        reservations -= 1
+        if !outcome.isAccepted { sum.refunded -= refund.amount }
+        store(sum, of: subject, products.refunds.key(of: subject), reservations: reservations, ordinal)
+    }
+
+    private func store(
+        _ sum: RefundSum, of subject: RefundSums.Subject, _ key: IndexKey, reservations: Int, _ ordinal: UInt64
+    ) {
+        products.refunds.held[subject] = reservations > 0 ? (sum, reservations) : nil
+        memtables[memtables.count - 1].store(RefundRow(fingerprint: key.fingerprint, word: ordinal | key.tag, sum: sum))
+    }
+
+    /// The newest version of a row in the memtables from an ordinal on.
+    private func newestRow(_ key: IndexKey, from ordinal: Ordinal) -> RefundRow? {
+        for memtable in memtables.reversed() where memtable.from >= ordinal {
+            if let row = memtable.row(key) { return row }
+        }
+        return nil
+    }
+
+    /// The row of a refund, if apply would not find it in an entry with this horizon.
+    func row(of refund: Instruction, below horizon: Ordinal, in runs: RunFinder) -> IndexItem? {
+        let subject = RefundSums.Subject(refund)
+        guard let first = products.refunds.firstOrdinal(of: subject.day), first < horizon,
+            products.refunds.held[subject] == nil
+        else { return nil }
+        let key = products.refunds.key(of: subject)
+        let item = newestRow(key, from: border)?.item ?? (first < border ? runs(.refunds, key, first..<border) : nil)
+        return item.flatMap { $0.ordinal < horizon ? $0 : nil }
     }
 }

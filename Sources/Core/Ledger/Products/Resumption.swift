@@ -11,12 +11,11 @@ import ClearingModel
 extension ShardLedger {
     /// Decides the first note about a payment. The payment must have a final rejection. Otherwise it could still be
     /// accepted, and its successor too.
-    ///
-    /// - Parameter day: the position of the payment's business day in `days`.
-    func decide(_ note: Resumption, day: Int) -> Outcome {
-        // This may be the outcome of another id with the same fingerprint. Then nothing can be paid under the payment's
+    func decide(_ note: Resumption, _ fact: Fact) -> Outcome {
+        // This may be the outcome of another id with the same key. Then nothing can be paid under the payment's
         // own id any more.
-        let outcome = days[day].partition.find(fingerprint(note.failed))?.outcome
+        let recent = index.find(fingerprint.key(note.failed)).flatMap { $0.isFinal(below: horizon.rawValue) ? nil : $0 }
+        let outcome = (recent ?? fact.slot(.notedPayment))?.outcome
         #if SUANPAN_MUTATIONS
             if Mutation.active == .resumeReserved, outcome == .reserved { return .noted }
         #endif

@@ -1,4 +1,6 @@
-/// The transaction index of one business day: extendible hashing (Fagin, Nievergelt, Pippenger, Strong, TODS 1979).
+import ClearingModel
+
+/// The newest part of the transaction index: extendible hashing (Fagin, Nievergelt, Pippenger, Strong, TODS 1979).
 ///
 ///     fingerprint ── top 12 bits ──► one of 64 regions ── low bits ──► page ── bits 32…37 ──► line of 4 slots
 ///
@@ -8,6 +10,8 @@
 /// shares, all pages would become full and split at the same time. The index would then be half full at some times and
 /// nearly full at others. With unequal shares, the regions split at different times. So a record needs 26 to 27 bytes
 /// at any time (`IndexPartitionTests` measures this).
+///
+/// A full page first drops the final slots below `floor`. So the memory does not grow with what the runs have.
 package final class IndexPartition {
     static let pageBytes = 4_096
     static let slotsPerPage = 256
@@ -49,11 +53,11 @@ package final class IndexPartition {
             IndexPartition.page(entry(fingerprint).pointee)
         }
 
-        /// The slot that has this fingerprint, or the free slot where it belongs. `nil` if `makeRoom` must create one.
+        /// The slot that has this key, or the free slot where it belongs. `nil` if `makeRoom` must create one.
         @inline(__always)
-        func probe(_ fingerprint: UInt64) -> UnsafeMutablePointer<IndexSlot>? {
-            guard let page = page(fingerprint) else { return nil }
-            return IndexPartition.probe(page, fingerprint)
+        func probe(_ key: IndexKey) -> UnsafeMutablePointer<IndexSlot>? {
+            guard let page = page(key.fingerprint) else { return nil }
+            return IndexPartition.probe(page, key)
         }
     }
 
@@ -61,13 +65,10 @@ package final class IndexPartition {
     private var chunks: [(base: UnsafeMutableRawPointer, pages: Int)] = []
     private var pagesUsedInLastChunk = 0
     private var directoryEntries = regionCount
-    package private(set) var count = 0
-    /// Sum of the digests of all slots.
-    package private(set) var digest: UInt64 = 0
+    /// Nobody needs the final slots below this ordinal any more.
+    package var floor = Ordinal.zero
     /// `lookAhead` stores a result here. Without a result, the compiler would remove its memory reads.
     private var touched: UInt64 = 0
-    /// True after the day was closed. Nothing may be inserted any more.
-    package internal(set) var isSealed = false
 
     package init() {
         regions = .allocate(capacity: Self.regionCount)
@@ -91,76 +92,30 @@ package final class IndexPartition {
         chunks.reduce(0) { $0 + $1.pages } * Self.pageBytes + directoryEntries * 8 + Self.regionCount * 16
     }
 
-    package func find(_ fingerprint: UInt64) -> IndexSlot? {
-        guard let slot = reader.probe(fingerprint), slot.pointee.word != 0 else { return nil }
-        return slot.pointee
-    }
-
-    /// A slot near the place of a fingerprint, or in the first page. `nil` if that page is empty.
-    func neighbour(of fingerprint: UInt64) -> IndexSlot? {
-        guard let page = reader.page(fingerprint) ?? chunks.first?.base.assumingMemoryBound(to: IndexSlot.self) else {
+    /// The slot with this key, unless it is final and below the floor.
+    package func find(_ key: IndexKey) -> IndexSlot? {
+        guard let slot = reader.probe(key)?.pointee, slot.word != 0, !slot.isFinal(below: floor.rawValue) else {
             return nil
         }
-        return (0..<Self.slotsPerPage).lazy.map { page[(Self.line(fingerprint) + $0) & 255] }.first { $0.word != 0 }
+        return slot
     }
 
-    /// Inserts a slot. Returns `false` and changes nothing if the index already has a slot with this fingerprint.
-    @discardableResult
-    package func insert(_ slot: IndexSlot) -> Bool {
-        let target = reader.probe(slot.fingerprint) ?? makeRoom(slot.fingerprint)
-        guard target.pointee.word == 0 else { return false }
-        target.pointee = slot
-        inserted(1, digest: slot.digest)
-        return true
-    }
-
-    /// Replaces the slot with the same fingerprint.
-    func replace(_ slot: IndexSlot) {
-        guard let target = reader.probe(slot.fingerprint), target.pointee.word != 0 else {
-            preconditionFailure("the index has a slot to replace")
-        }
-        digest = digest &- target.pointee.digest &+ slot.digest
-        target.pointee = slot
-    }
+    /// Inserts a slot, or replaces the one with the same key.
+    package func store(_ slot: IndexSlot) { (reader.probe(slot.key) ?? makeRoom(slot.key)).pointee = slot }
 
     /// Reads the lines where these fingerprints belong, so that the lines are in the CPU cache when they are
     /// needed. In a short loop of their own, about a dozen reads wait for main memory at the same time.
     ///
-    /// - Parameter distance: bytes from one fingerprint to the next. Encoded slots begin with theirs.
-    func lookAhead(_ fingerprints: UnsafeRawBufferPointer, distance: Int = MemoryLayout<IndexSlot>.size) {
+    /// - Parameter slots: encoded slots, which begin with their fingerprints.
+    func lookAhead(_ slots: UnsafeRawBufferPointer) {
         let reader = reader
         var sum: UInt64 = 0
-        for offset in stride(from: 0, to: fingerprints.count, by: distance) {
-            let fingerprint = UInt64(littleEndian: fingerprints.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+        for offset in stride(from: 0, to: slots.count, by: MemoryLayout<IndexSlot>.size) {
+            let fingerprint = UInt64(littleEndian: slots.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
             guard let page = reader.page(fingerprint) else { continue }
             sum ^= page[Self.line(fingerprint)].word
         }
         touched ^= sum
-    }
-
-    /// Calls `body` with the used slots of each page. The order of the slots has no meaning.
-    func forEachPage(_ body: (UnsafeBufferPointer<IndexSlot>) -> Void) {
-        withUnsafeTemporaryAllocation(of: IndexSlot.self, capacity: Self.slotsPerPage) { used in
-            for (number, chunk) in chunks.enumerated() {
-                let pages = number == chunks.count - 1 ? pagesUsedInLastChunk : chunk.pages
-                let slots = chunk.base.assumingMemoryBound(to: IndexSlot.self)
-                for page in 0..<pages {
-                    var count = 0
-                    for slot in 0..<Self.slotsPerPage where slots[page * Self.slotsPerPage + slot].word != 0 {
-                        used[count] = slots[page * Self.slotsPerPage + slot]
-                        count += 1
-                    }
-                    body(UnsafeBufferPointer(rebasing: used[..<count]))
-                }
-            }
-        }
-    }
-
-    /// Updates count and digest after a loop has written new slots through `reader`.
-    func inserted(_ newSlots: Int, digest sum: UInt64) {
-        precondition(!isSealed, "a closed day's index is immutable")
-        count += newSlots
-        digest = digest &+ sum
     }
 
     /// The page to which a directory entry leads; `nil` if there is no page yet.
@@ -186,27 +141,30 @@ package final class IndexPartition {
     /// its front, so the search can end at the first free slot.
     @inline(__always)
     static func probe(
-        _ page: UnsafeMutablePointer<IndexSlot>, _ fingerprint: UInt64
+        _ page: UnsafeMutablePointer<IndexSlot>, _ key: IndexKey
     ) -> UnsafeMutablePointer<IndexSlot>? {
-        var at = line(fingerprint)
+        var at = line(key.fingerprint)
         var left = probeLimit &* slotsPerLine
         while left > 0 {
             let slot = page + at
-            if slot.pointee.word == 0 || slot.pointee.fingerprint == fingerprint { return slot }
+            if slot.pointee.word == 0 { return slot }
+            if slot.pointee.fingerprint == key.fingerprint, slot.pointee.word & IndexSlot.tagMask == key.tag {
+                return slot
+            }
             at = (at &+ 1) & 255
             left &-= 1
         }
         return nil
     }
 
-    /// Splits pages until there is a free slot for `fingerprint`, and returns it. Needed if `probe` returned `nil`.
+    /// Splits pages until there is a free slot for `key`, and returns it. Needed if `probe` returned `nil`.
     @inline(never)
-    func makeRoom(_ fingerprint: UInt64) -> UnsafeMutablePointer<IndexSlot> {
+    func makeRoom(_ key: IndexKey) -> UnsafeMutablePointer<IndexSlot> {
         let reader = reader
-        let region = reader.region(fingerprint)
+        let region = reader.region(key.fingerprint)
         while true {
-            if let slot = reader.probe(fingerprint) { return slot }
-            split(region, fingerprint)
+            if let slot = reader.probe(key) { return slot }
+            split(region, key.fingerprint)
         }
     }
 
@@ -217,12 +175,20 @@ package final class IndexPartition {
             region.pointee.directory[position] = UInt(bitPattern: newPage())
             return
         }
+        let page = UnsafeMutablePointer<IndexSlot>(bitPattern: entry & ~0xFFF)!
+        let floor = floor.rawValue
+        var (used, dropped) = (0, 0)
+        for at in 0..<Self.slotsPerPage where page[at].word != 0 {
+            used &+= 1
+            if page[at].isFinal(below: floor) { dropped &+= 1 }
+        }
+        // A page that would stay more than half full splits anyway. Searches are slow in pages that are often full.
+        if dropped > 0, used - dropped <= Self.slotsPerPage / 2 { return redistribute(page, page, bit: 0, mask: 0) }
         let depth = UInt64(entry & 0xFFF)
         precondition(depth < 31, "more fingerprints alike than a hash can produce")
         if 1 << depth > region.pointee.mask { double(region) }
-        let page = UnsafeMutablePointer<IndexSlot>(bitPattern: entry & ~0xFFF)!
         let sibling = newPage()
-        redistribute(page, sibling, bit: depth)
+        redistribute(page, sibling, bit: depth, mask: 1)
         // Every directory entry that led to the old page now leads to it or to its sibling, both 1 deeper.
         let step = 1 << Int(depth)
         var at = Int(truncatingIfNeeded: fingerprint) & (step - 1)
@@ -244,10 +210,12 @@ package final class IndexPartition {
         directoryEntries += size
     }
 
-    /// Divides the slots of a full page between this page and its sibling.
+    /// Divides the slots of a full page between this page and its sibling, and drops those below the floor. With a
+    /// `mask` of 0, none goes to the sibling.
     private func redistribute(
-        _ page: UnsafeMutablePointer<IndexSlot>, _ sibling: UnsafeMutablePointer<IndexSlot>, bit: UInt64
+        _ page: UnsafeMutablePointer<IndexSlot>, _ sibling: UnsafeMutablePointer<IndexSlot>, bit: UInt64, mask: UInt64
     ) {
+        let floor = floor.rawValue
         let lineCount = Self.slotsPerPage / Self.slotsPerLine
         withUnsafeTemporaryAllocation(of: IndexSlot.self, capacity: Self.slotsPerPage) { copy in
             let old = copy.baseAddress!
@@ -260,8 +228,8 @@ package final class IndexPartition {
                 let start = Self.uncrossed(UnsafeBufferPointer(start: old, count: Self.slotsPerPage))
                 for step in 0..<Self.slotsPerPage {
                     let slot = old[(start &+ step) & 255]
-                    if slot.word == 0 { continue }
-                    let goes = Int(truncatingIfNeeded: slot.fingerprint &>> bit & 1)
+                    if slot.word == 0 || slot.isFinal(below: floor) { continue }
+                    let goes = Int(truncatingIfNeeded: slot.fingerprint &>> bit & mask)
                     let fills = filled.baseAddress! + goes &* lineCount
                     var line = Self.line(slot.fingerprint) / Self.slotsPerLine
                     while fills[line] == Self.slotsPerLine { line = (line &+ 1) & (lineCount &- 1) }
@@ -287,7 +255,7 @@ package final class IndexPartition {
     }
 
     /// Returns a page of free slots. Pages are parts of larger chunks. The first chunk is small and later chunks have
-    /// up to 1 MiB, so a day with few payments needs little memory.
+    /// up to 1 MiB, so a shard with few payments needs little memory.
     private func newPage() -> UnsafeMutablePointer<IndexSlot> {
         if chunks.isEmpty || pagesUsedInLastChunk == chunks[chunks.count - 1].pages {
             let pages = min(256, 4 << min(chunks.count, 6))
