@@ -101,18 +101,19 @@ struct Microbenchmark: Sendable {
         var random = SeededRandom(seed: 3)
         func slots(_ count: Int, from first: UInt64) -> [IndexSlot] {
             (0..<UInt64(count)).map {
-                IndexSlot(fingerprint: random.next(), ordinal: Ordinal(first + $0), outcome: .accepted, bodyCheck: 7)
+                let key = IndexKey(fingerprint: random.next(), tag: 0)
+                return IndexSlot(key, ordinal: Ordinal(first + $0), outcome: .accepted)
             }
         }
-        for slot in slots(200_000, from: 0) { partition.insert(slot) }
+        for slot in slots(200_000, from: 0) { partition.store(slot) }
         let more = slots(count, from: 200_000)
-        if isLookUp { for slot in more { partition.insert(slot) } }
+        if isLookUp { for slot in more { partition.store(slot) } }
         return {
             for slot in more {
                 if isLookUp {
-                    precondition(partition.find(slot.fingerprint) == slot, "what was inserted is found")
+                    precondition(partition.find(slot.key) == slot, "what was inserted is found")
                 } else {
-                    partition.insert(slot)
+                    partition.store(slot)
                 }
             }
         }
