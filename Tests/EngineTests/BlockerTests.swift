@@ -45,15 +45,4 @@ struct BlockerTests {
         _ = scenario.perform(.cutOff(WindowID(58)))
         #expect(scenario.cluster.blockers == [.windowsFull])
     }
-
-    @Test("a table of refunds in which one participant has used its share")
-    func refunds() throws {
-        let scenario = try Scenario(shards: 1) { $0.ledgerOptions.products.refundedPayments = 4 }
-        for (payment, _) in try scenario.pay(1...3) {
-            let number = payment.id.sequence
-            #expect(scenario.cluster.blockers == (number < 3 ? [] : [.refundsFull]))
-            let refund = Instruction.refund(1, of: payment, id: scenario.payment(number, from: 1, to: 0).id)
-            #expect(scenario.decide(refund)?.outcome == (number < 3 ? .accepted : .notRefundable))
-        }
-    }
 }

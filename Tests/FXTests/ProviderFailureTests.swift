@@ -13,9 +13,9 @@ struct ProviderFailureTests {
     func nobodyPaysForNothing(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let (from, to) = Self.pairs[Int(seed) % Self.pairs.count]
-        // Some ledgers track so few refunds that the provider needs payouts.
+        // Some ledgers allow refunds for so few days that the provider needs payouts.
         let world = try ProviderWorld(
-            from: from, to: to, fee: 300, products: ProductLimits(refundedPayments: seed % 3 == 0 ? 8 : 1_000))
+            from: from, to: to, fee: 300, products: ProductLimits(refundDays: seed % 3 == 0 ? 1 : 30))
         var (sources, wrong, backup) = ([Instruction](), [Instruction](), Data())
         func due(_ source: Instruction) -> UInt64 {
             source.amount * (source.order!.amount - world.kept(source)) / source.order!.amount

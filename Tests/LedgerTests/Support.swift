@@ -15,6 +15,7 @@ final class ShardDriver {
     var decisions: [Decision] = []
     /// Every payload applied, for replicas that replay.
     var log: [Slab] = []
+    let runs = ModelRuns()
 
     init(_ ledger: ShardLedger) {
         self.ledger = ledger
@@ -49,8 +50,18 @@ final class ShardDriver {
     /// One record in an entry of its own.
     @discardableResult
     func decide(_ instruction: Instruction, at wall: WallTime = .zero) -> Decision {
-        entry(at: wall) { $0.append(instruction) }[0]
+        decide([instruction], at: wall)[0]
     }
+
+    /// One entry with these records and their facts.
+    @discardableResult
+    func decide(_ records: [Instruction], at wall: WallTime = .zero) -> [Decision] {
+        let request = lookUp(records, horizon: sequence.horizon)
+        return entry(at: wall) { request.append(to: &$0) }
+    }
+
+    /// The shard goes on from a checkpoint.
+    func restart() throws { ledger = try ledger.restored(from: ledger.encodeCheckpoint()) }
 
     /// - Parameter missing: how many changes the directory has that are not on this page.
     func load(_ participants: [Participant], _ permissions: [Permission] = [], missing: UInt64 = 0) {
@@ -99,6 +110,37 @@ final class ShardDriver {
     }
 }
 
+extension ShardLedger {
+    /// What memory knows of an id.
+    func lookup(_ id: TransactionID) -> IndexHit? { lookup(id) { _, _, _ in nil } }
+
+    /// Another replica of this shard, which starts from a checkpoint.
+    /// - Parameter pieceBytes: how many bytes of the memtables arrive at a time.
+    func restored(from content: CheckpointContent, pieceBytes: Int = 1 << 20) throws -> ShardLedger {
+        var restore = try ShardRestore(
+            state: content.state, shard: shard, cluster: cluster, slots: slots, shardCount: shardCount,
+            options: options)
+        let index = content.indexBytes
+        for start in stride(from: 0, to: index.count, by: pieceBytes) {
+            try index[start...].prefix(pieceBytes).withUnsafeBytes { try restore.add($0) }
+        }
+        return try restore.finish()
+    }
+}
+
+extension CheckpointContent {
+    var indexBytes: [UInt8] { index.reduce(into: []) { $0 += $1.bytes } }
+}
+
+extension LedgerOptions {
+    /// Memtables that a few records fill.
+    func with(runRecords: Int, ceilings: Int = 16) -> LedgerOptions {
+        var options = self
+        (options.runRecords, options.ceilings) = (runRecords, ceilings)
+        return options
+    }
+}
+
 /// So many milliseconds after noon of the test day.
 func later(_ milliseconds: UInt64) -> WallTime { WallTime(noon.rawValue + milliseconds * 1_000) }
 
@@ -115,13 +157,13 @@ extension ShardDriver {
         _ record: Instruction, _ outcome: Outcome, at wall: WallTime = .zero,
         sourceLocation: SourceLocation = #_sourceLocation
     ) {
-        let before = ledger.lookup(record.id)
+        let before = lookup(record.id)
         let decision = decide(record, at: wall)
         #expect(
             decision.status == .needsDuplicateCheck && decision.outcome == outcome, "\(record)",
             sourceLocation: sourceLocation)
         #expect(decision.index == before?.ordinal.rawValue, sourceLocation: sourceLocation)
-        #expect(ledger.lookup(record.id) == before, sourceLocation: sourceLocation)
+        #expect(lookup(record.id) == before, sourceLocation: sourceLocation)
     }
 }
 

@@ -6,82 +6,97 @@ import Wire
 
 @Suite("Checkpoint and restore")
 struct CheckpointTests {
-    static func restored(_ driver: ShardDriver, state: Slab, deltas: [Slab]) throws -> ShardLedger {
-        let ledger = driver.ledger
-        return try ShardLedger(
-            restoring: state, deltas: deltas, shard: ledger.shard, cluster: testCluster, slots: ledger.slots,
-            shardCount: ledger.shardCount, options: ledger.options)
-    }
-
     @Test(
-        "a replica restored at any point goes on byte for byte like one that never stopped",
-        arguments: [UInt64(11), 12, 13])
-    func equality(seed: UInt64) throws {
-        var world = RandomWorld(seed: seed)
-        var deltas: [Slab] = []
-        var restored: ShardLedger?
+        "a replica restored at any point goes on byte for byte like one that never stopped, whenever it frees memory",
+        arguments: [nil, 0, 64])
+    func equality(ceilings: Int?) throws {
+        var world = RandomWorld(seed: 11 + UInt64(ceilings ?? 1), ceilings: ceilings)
+        let driver = world.driver
+        var replica = try driver.ledger.restored(from: driver.ledger.encodeCheckpoint())
         var decisions: [Decision] = []
-        var checkpoints = 0
+        var (checkpoints, otherBorders) = (0, 0)
         for _ in 0..<400 {
-            let before = world.driver.log.count
+            let before = driver.log.count
             world.step()
-            let driver = world.driver
             for position in before..<driver.log.count {
                 let index = LogIndex(UInt64(position + 1))
-                restored?.apply(driver.log[position], index: index, term: driver.term, decisions: &decisions)
+                replica.apply(driver.log[position], index: index, term: driver.term, decisions: &decisions)
             }
-            if let restored {
-                if driver.log.count > before, driver.sequence.nextOrdinal == restored.nextOrdinal {
-                    #expect(decisions == driver.decisions)
-                }
-                #expect(restored.runningHash == driver.ledger.runningHash)
-            }
-            if world.random.chance(10) {
-                if let restored {
-                    #expect(restored.stateHash == driver.ledger.stateHash)
-                    #expect(restored.encodeState() == driver.ledger.encodeState())
-                }
-                let content = driver.ledger.encodeCheckpoint()
-                deltas += content.index
-                let one = try Self.restored(driver, state: content.state, deltas: deltas)
-                #expect(one.encodeState() == content.state)
-                #expect(one.balances() == driver.ledger.balances())
-                restored = one
-                checkpoints += 1
-            }
+            if driver.log.count > before { #expect(decisions == driver.decisions) }
+            #expect(replica.runningHash == driver.ledger.runningHash)
+            if world.random.chance(30) { replica.release(below: replica.nextOrdinal) }
+            if replica.border != driver.ledger.border { otherBorders += 1 }
+            guard world.random.chance(10) else { continue }
+            #expect(replica.stateHash == driver.ledger.stateHash)
+            // From its own checkpoint, or from a snapshot of the leader.
+            let content = (world.random.chance(50) ? replica : driver.ledger).encodeCheckpoint()
+            replica = try replica.restored(from: content)
+            #expect(replica.encodeState() == driver.ledger.encodeState())
+            #expect(replica.balances() == driver.ledger.balances())
+            if world.random.chance(30) { try driver.restart() }
+            checkpoints += 1
         }
-        #expect(checkpoints > 10)
+        #expect(checkpoints > 10 && (ceilings == nil || otherBorders > 50))
     }
 
-    @Test("the newest state with any index part missing is refused, and so is another shard's")
-    func incomplete() throws {
-        var world = RandomWorld(seed: 21)
-        var deltas: [Slab] = []
-        for _ in 0..<60 { world.records() }
-        deltas += world.driver.ledger.encodeCheckpoint().index
-        for _ in 0..<60 { world.records() }
-        let content = world.driver.ledger.encodeCheckpoint()
-        deltas += content.index
-        #expect(deltas.count >= 2)
-        for missing in deltas.indices {
-            var some = deltas
-            some.remove(at: missing)
-            #expect(throws: CheckpointError.self) {
-                try Self.restored(world.driver, state: content.state, deltas: some)
-            }
+    /// A ledger whose checkpoint has several memtables, with slots and rows. The first one begins at the horizon.
+    private func ledgerWithMemtables() -> ShardLedger {
+        let driver = ShardDriver(options: LedgerOptions().with(runRecords: 4))
+        driver.load([bank(1), bank(2)])
+        driver.open(testDay)
+        for number in UInt64(1)...7 {
+            let paid = payment(2, 1, 100, sequence: number)
+            driver.decide([paid, .refund(5, of: paid, id: payment(1, 2, 0, sequence: number).id)])
+            if number == 1 { driver.moveToRuns() }
         }
-        // Parts that overlap are as good as parts that do not.
-        _ = try Self.restored(world.driver, state: content.state, deltas: deltas + deltas)
-        #expect(throws: CheckpointError.foreign) {
-            try ShardLedger(
-                restoring: content.state, deltas: deltas, shard: ShardID(2), cluster: testCluster,
-                slots: world.slots, shardCount: 3)
+        return driver.ledger
+    }
+
+    @Test("memtables are restored from pieces of any size")
+    func pieces() throws {
+        let ledger = ledgerWithMemtables()
+        let content = ledger.encodeCheckpoint()
+        let ids = (UInt64(2)...7).map { payment(2, 1, 100, sequence: $0).id }
+        for size in 1...70 {
+            let replica = try ledger.restored(from: content, pieceBytes: size)
+            let again = replica.encodeCheckpoint()
+            #expect(again.state == content.state && again.indexBytes == content.indexBytes)
+            #expect(ids.allSatisfy { replica.lookup($0) != nil && replica.lookup($0) == ledger.lookup($0) })
         }
-        #expect(throws: CheckpointError.foreign) {
-            try ShardLedger(
-                restoring: content.state, deltas: deltas, shard: ShardID(1), cluster: ClusterID(high: 1, low: 1),
-                slots: world.slots, shardCount: 3)
+    }
+
+    @Test("memtables are refused if any byte is changed, missing or added")
+    func damagedMemtables() throws {
+        let ledger = ledgerWithMemtables()
+        let content = ledger.encodeCheckpoint()
+        let good = content.indexBytes
+        func isRefused(_ bytes: some Sequence<UInt8>) -> Bool {
+            (try? ledger.restored(from: CheckpointContent(state: content.state, index: [Slab(Array(bytes))]))) == nil
         }
+        try #require(ledger.memtables.count == 4 && !isRefused(good))
+        #expect(isRefused(good + [0]) && isRefused(good + good))
+        for position in good.indices {
+            var bytes = good
+            bytes[position] ^= 1 << UInt8(position % 7)
+            #expect(isRefused(bytes), "byte \(position)")
+            #expect(isRefused(good[..<position]) && isRefused(good[(position + 1)...]), "cut at \(position)")
+        }
+    }
+
+    @Test("a state of another shard or cluster is refused, and so is one with other sizes of memtables or ceilings")
+    func foreign() {
+        let ledger = RandomWorld(seed: 21).driver.ledger
+        func restore(shard: UInt16 = 1, cluster: ClusterID = testCluster, _ options: LedgerOptions) throws {
+            _ = try ShardRestore(
+                state: ledger.encodeState(), shard: ShardID(shard), cluster: cluster, slots: ledger.slots,
+                shardCount: 3, options: options)
+        }
+        let options = ledger.options
+        #expect(throws: Never.self) { try restore(options) }
+        #expect(throws: CheckpointError.foreign) { try restore(shard: 2, options) }
+        #expect(throws: CheckpointError.foreign) { try restore(cluster: ClusterID(high: 1, low: 1), options) }
+        #expect(throws: CheckpointError.self) { try restore(options.with(runRecords: 8, ceilings: Limits.ceilings)) }
+        #expect(throws: CheckpointError.self) { try restore(options.with(runRecords: Limits.runRecords, ceilings: 8)) }
     }
 
     @Test("a state is taken only by a ledger that keeps as many closed days", arguments: [0, 1, 2, 5, 30])
@@ -90,11 +105,11 @@ struct CheckpointTests {
         driver.load([bank(1)])
         driver.open(testDay)
         let state = driver.ledger.encodeState()
-        let same = try Self.restored(driver, state: state, deltas: [])
-        #expect(same.encodeState() == state)
+        try driver.restart()
+        #expect(driver.ledger.encodeState() == state)
         #expect(throws: CheckpointError.otherRetention(kept: kept, configured: 3)) {
-            try ShardLedger(
-                restoring: state, deltas: [], shard: ShardID(1), cluster: testCluster, slots: driver.ledger.slots,
+            try ShardRestore(
+                state: state, shard: ShardID(1), cluster: testCluster, slots: driver.ledger.slots,
                 shardCount: 1, options: LedgerOptions(retainedClosedDays: 3))
         }
     }
@@ -106,13 +121,13 @@ struct CheckpointTests {
         var state = Array(slab.bytes)
         state[0] = 1
         #expect(throws: CheckpointError.otherSchema(1)) {
-            try Self.restored(driver, state: Slab(state), deltas: [])
+            try driver.ledger.restored(from: CheckpointContent(state: Slab(state)))
         }
     }
 
     @Test("damaged states are refused or restored, never trapped on")
     func damage() {
-        var world = RandomWorld(seed: 31)
+        var world = RandomWorld(seed: 31, ceilings: 4)
         for _ in 0..<80 { world.step() }
         let content = world.driver.ledger.encodeCheckpoint()
         let state = Array(content.state.bytes)
@@ -124,7 +139,8 @@ struct CheckpointTests {
             } else {
                 bytes[Int(world.random.below(UInt64(bytes.count)))] = UInt8(truncatingIfNeeded: world.random.next())
             }
-            if (try? Self.restored(world.driver, state: Slab(bytes), deltas: content.index)) == nil { refused += 1 }
+            let damaged = CheckpointContent(state: Slab(bytes), index: content.index)
+            if (try? world.driver.ledger.restored(from: damaged)) == nil { refused += 1 }
         }
         #expect(refused > 500)
     }
@@ -141,45 +157,38 @@ struct CheckpointTests {
             if driver.ledger.checkpointDue {
                 due.append(driver.index.rawValue)
                 #expect(driver.ledger.appliedBytes / 10_000 == UInt64(due.count))
-                let content = driver.ledger.encodeCheckpoint()
+                _ = driver.ledger.encodeCheckpoint()
                 #expect(!driver.ledger.checkpointDue)
                 // The replica that starts here goes on with the same rhythm.
-                if due.count == 3 {
-                    let deltas = content.index
-                    #expect(throws: CheckpointError.self) {
-                        try Self.restored(driver, state: content.state, deltas: deltas)
-                    }
-                }
+                if due.count == 3 { try driver.restart() }
             }
         }
         #expect(due.count == Int(driver.ledger.appliedBytes / 10_000))
     }
 
-    @Test("a closed day is found until it is out of retention, then expired; older index parts are not needed")
+    @Test("a closed day is found until it is out of retention, then expired; older runs are not needed")
     func retention() throws {
-        let driver = ShardDriver(options: LedgerOptions(retainedClosedDays: 1))
+        let driver = ShardDriver(options: LedgerOptions(retainedClosedDays: 1).with(runRecords: 4))
         driver.load([bank(1), bank(2)])
-        var deltas: [Slab] = []
         let days = (0..<4).map { BusinessDay(testDay.rawValue + $0) }
         for day in days {
             driver.open(day)
             driver.decide(payment(1, 2, 1, sequence: 1, day: day))
-            deltas += driver.ledger.encodeCheckpoint().index
+            driver.moveToRuns()
             let window = driver.ledger.windowState.open.rawValue
             driver.setWindows(open: window + 1, settled: window)
             if day > testDay { driver.entry { _ = $0.add(Marker.closeDay(BusinessDay(day.rawValue - 1))) } }
         }
         #expect(driver.ledger.openDays == [days[3]])
         #expect(driver.ledger.retainedDays == [days[2]])
-        #expect(driver.ledger.lookup(payment(1, 2, 1, sequence: 1, day: days[2]).id)?.outcome == .accepted)
-        #expect(driver.ledger.lookup(payment(1, 2, 1, sequence: 1, day: days[1]).id) == nil)
+        #expect(driver.lookup(payment(1, 2, 1, sequence: 1, day: days[2]).id)?.outcome == .accepted)
+        #expect(driver.lookup(payment(1, 2, 1, sequence: 1, day: days[1]).id) == nil)
         #expect(driver.ledger.isExpired(days[1]) && !driver.ledger.isExpired(days[2]))
         #expect(!driver.ledger.isExpired(days[3].next))
         // In a closed day nothing is decided any more, not even a duplicate: that is for the leader to look up.
         #expect(driver.decide(payment(1, 2, 1, sequence: 1, day: days[2])).outcome == .dayClosed)
-        let content = driver.ledger.encodeCheckpoint()
-        let restored = try Self.restored(driver, state: content.state, deltas: Array(deltas[2...]) + content.index)
-        #expect(restored.lookup(payment(1, 2, 1, sequence: 1, day: days[2]).id)?.outcome == .accepted)
-        #expect(restored.stateHash == driver.ledger.stateHash)
+        try driver.restart()
+        #expect(driver.lookup(payment(1, 2, 1, sequence: 1, day: days[2]).id)?.outcome == .accepted)
+        #expect(driver.ledger.firstKept(.ids) == Ordinal(8) && driver.ledger.firstKept(.refunds) == .zero)
     }
 }

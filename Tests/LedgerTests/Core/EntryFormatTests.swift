@@ -36,10 +36,14 @@ struct EntryFormatTests {
     static let restart = CreditRestart(destination: ShardID(3), number: 7)
     static let windows = WindowState(open: WindowID(9), settled: WindowID(7))
 
-    /// An entry with records and a section of every type of a clearing shard.
+    /// An entry with records, a fact of every kind, and a section of every type of a clearing shard.
     static func full() -> Slab {
         var builder = EntryBuilder()
-        for n in 0..<5 { builder.append(payment(1, 2, 3, sequence: UInt64(n))) }
+        let records = (0..<5).map { payment(1, 2, 3, sequence: $0) }
+        let facts = [Fact(.id, slot(63), record: 0), Fact(.notedPayment, slot(0), record: 1)]
+        records[..<3].withUnsafeBytes { builder.append(records: $0, facts: facts) }
+        let row = Fact(.row, IndexItem(word: 0, amount: 9, refunded: 7), record: 1)
+        records[3...].withUnsafeBytes { builder.append(records: $0, facts: [row]) }
         let confirmation = CreditConfirmation(
             source: ShardID(1), destination: ShardID(2), cursor: batch(lines: 1).cursor)
         var added = builder.add(batch(lines: 3))
@@ -50,7 +54,34 @@ struct EntryFormatTests {
         added = builder.add(restart) && added
         precondition(added)
         return builder.seal(
-            ledgerTime: WallTime(77), firstOrdinal: Ordinal(88), windows: windows, flush: true)
+            ledgerTime: WallTime(77), firstOrdinal: Ordinal(88), windows: windows, flush: true, horizon: Ordinal(64))
+    }
+
+    private static func slot(_ ordinal: UInt64, _ outcome: Outcome = .accepted) -> IndexItem {
+        IndexItem(word: ordinal | UInt64(outcome.rawValue) << 48)
+    }
+
+    @Test("a fact is refused unless it names a further record, and a final slot below the horizon or a possible row")
+    func malformedFacts() {
+        let slab = Self.full()
+        let good = Array(slab.bytes)
+        let facts = good.count - 3 * Fact.size
+        func error(_ offset: Int, _ byte: UInt8) -> EntryError? {
+            var bytes = good
+            bytes[offset] = byte
+            return bytes.withUnsafeBytes { entryError(in: $0, .clearing) }
+        }
+        #expect(good[facts + 48] == 4, "the position in the entry, not in the request")
+        #expect(error(facts + 24, 0) == .fact(1) && error(facts + 24, 4) == .fact(2), "two for one record")
+        #expect(error(facts + 48, 5) == .fact(2), "beyond the last record")
+        #expect(error(facts + 2, 0) == .fact(0) && error(facts + 2, 4) == .fact(0), "an unknown kind")
+        #expect(error(facts + 4, 1) == .fact(0) && error(facts + 16, 1) == .fact(0), "reserved bytes")
+        #expect(error(facts + 8, 64) == .fact(0) && error(56, 63) == .fact(0), "at the horizon")
+        for code in [0, Outcome.reserved.rawValue, 250] { #expect(error(facts + 14, code) == .fact(0)) }
+        #expect(error(facts + 64, 9) == nil && error(facts + 64, 10) == .fact(2), "more refunded than paid")
+        #expect(error(56, 88) == nil && error(56, 89) == .horizon(89))
+        #expect(error(44, 6) == .fact(5), "more facts than records")
+        #expect(error(44, 2) == .length(promised: good.count - Fact.size, found: good.count))
     }
 
     @Test(
@@ -96,10 +127,10 @@ struct EntryFormatTests {
         let value = { (offset: Int, size: Int) in
             (0..<size).reduce(UInt64(0)) { $0 | UInt64(bytes[offset + $1]) << UInt64(8 * $1) }
         }
-        let sections = bytes.count - 64 - 5 * 128
+        let sections = bytes.count - 64 - 5 * 128 - 3 * 24
         let wanted: [(Int, Int, UInt64)] = [
-            (0, 2, 9), (2, 2, 128), (4, 4, 5), (8, 8, 77), (16, 8, 88), (24, 4, UInt64(sections)), (28, 4, 1),
-            (32, 4, 6), (36, 4, 9), (40, 4, 7), (44, 4, 0), (48, 8, 0), (56, 8, 0), (64 + 5 * 128, 2, 1),
+            (0, 2, 10), (2, 2, 128), (4, 4, 5), (8, 8, 77), (16, 8, 88), (24, 4, UInt64(sections)), (28, 4, 1),
+            (32, 4, 6), (36, 4, 9), (40, 4, 7), (44, 4, 3), (48, 8, 0), (56, 8, 64), (64 + 5 * 128, 2, 1),
             (64 + 5 * 128 + 4, 4, 56 + 3 * 24),
         ]
         for (offset, size, found) in wanted { #expect(value(offset, size) == found, "offset \(offset)") }
@@ -166,7 +197,10 @@ struct EntryFormatTests {
     func room() {
         var builder = EntryBuilder()
         #expect(builder.isEmpty && builder.recordRoom == Limits.maximumRecords)
-        for n in 0..<Limits.maximumRecords { builder.append(payment(1, 2, 3, sequence: UInt64(n))) }
+        let fact = Fact(.id, Self.slot(0), record: 0)
+        for n in 0..<Limits.maximumRecords {
+            payment(1, 2, 3, sequence: UInt64(n)).withBytes { builder.append(records: $0, facts: [fact]) }
+        }
         #expect(builder.recordRoom == 0)
         var first = builder.add(Self.batch(lines: CreditBatch.maximumLines))
         #expect(first)
@@ -178,7 +212,7 @@ struct EntryFormatTests {
         let marker = room >= 8 && builder.add(Marker.openDay(testDay))
         #expect(marker == (room >= 8))
         let slab = builder.seal(
-            ledgerTime: WallTime(1), firstOrdinal: .zero, windows: .first, flush: false)
+            ledgerTime: WallTime(1), firstOrdinal: Ordinal(8), windows: .first, flush: false, horizon: Ordinal(8))
         #expect(slab.count <= Limits.maximumEntryBytes)
         withExtendedLifetime(slab) { #expect(entryError(in: slab.bytes, .clearing) == nil) }
     }

@@ -78,12 +78,12 @@ struct HashDefinitionTests {
             }
             for (slot, decision) in decisions.enumerated() {
                 if decision.status == .needsDuplicateCheck {
-                    hash = Self.step(hash, decision.index | 255 << 40)
+                    hash = Self.step(hash, decision.index ^ 255 << 40)
                 } else {
                     hash = Self.step(
                         hash,
-                        ordinal + UInt64(slot) | UInt64(decision.outcomeCode) << 40
-                            | Self.bodyCheck(records[slot]) << 48)
+                        (ordinal + UInt64(slot)) ^ UInt64(decision.outcomeCode) << 40
+                            ^ Self.bodyCheck(records[slot]) << 48)
                 }
             }
             for other in 2...3 {
@@ -122,7 +122,7 @@ struct HashDefinitionTests {
         #expect(ledger.stateHash == SipHash(cluster: testCluster).hash(state))
         let bytes = Array(state.bytes)
         let word = { (offset: Int) in (0..<8).reduce(UInt64(0)) { $0 | UInt64(bytes[offset + $1]) << UInt64(8 * $1) } }
-        #expect(Array(bytes[0..<8]) == [9, 0, 1, 0, 3, 0, 0, 0])
+        #expect(Array(bytes[0..<8]) == [10, 0, 1, 0, 3, 0, 0, 0])
         #expect(word(8) == testCluster.high && word(16) == testCluster.low)
         #expect(word(24) == world.driver.index.rawValue && word(32) == 1)
         #expect(word(40) == ledger.lastLedgerTime.rawValue && word(48) == ledger.nextOrdinal.rawValue)

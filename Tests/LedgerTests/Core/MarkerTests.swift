@@ -29,10 +29,7 @@ struct MarkerTests {
         pass(days[1])
         driver.setWindows(open: 2)
         pass(days[2])
-        let whole = driver.ledger.encodeWhole()
-        driver.ledger = try ShardLedger(
-            restoring: whole.state, deltas: whole.index, shard: ShardID(1), cluster: testCluster,
-            slots: SlotMap(shardCount: 1), shardCount: 1, options: options)
+        try driver.restart()
         #expect(driver.ledger.retainedDays == Array(days[...2]) && !driver.ledger.isExpired(days[0]))
         #expect(driver.ledger.tableFills.first { $0.table == .days }?.ratio == 1)
         driver.setWindows(open: 3, settled: 1)

@@ -23,13 +23,22 @@ struct RandomWorld {
     /// As the directory has decided. The shard learns of it some time later.
     var directory = WindowState.first
     var neighbours = [Neighbour(ShardID(2)), Neighbour(ShardID(3))]
+    /// Draws when the horizon rises, and how far the look-ups are ahead of apply. `nil` = all stays in memory.
+    private var leader: SeededRandom?
+    /// Requests that are looked up and not applied yet.
+    private var pipeline: [LookedUp] = []
+    var facts = 0
 
-    init(seed: UInt64, mask: UInt64 = .max) {
+    /// - Parameter ceilings: with a number of cells, the world has small memtables and a horizon that rises.
+    init(seed: UInt64, mask: UInt64 = .max, ceilings: Int? = nil) {
         random = SeededRandom(seed: seed)
         accounts = SeededRandom(seed: ~seed)
-        // So little room for reservations and refunds that some payments find none.
-        let options = LedgerOptions(
-            fingerprintMask: mask, reservations: 8, products: ProductLimits(refundDays: 3, refundedPayments: 12))
+        // So little room for reservations that some payments find none.
+        var options = LedgerOptions(fingerprintMask: mask, reservations: 8, products: ProductLimits(refundDays: 3))
+        if let ceilings {
+            options = options.with(runRecords: 32, ceilings: ceilings)
+            leader = SeededRandom(seed: seed << 32)
+        }
         driver = ShardDriver(shard: 1, shardCount: 3, slots: slots, options: options)
         model = ModelLedger(
             shard: ShardID(1), others: neighbours.map(\.shard), slots: slots,
@@ -80,7 +89,9 @@ struct RandomWorld {
             let day = random.pick(model.openDays + [testDay])
             // While a payment of it waits, the day does not close.
             let waiting = model.reservations.map(\.record.id).filter { $0.day == day }
-            if random.chance(50) { decide(waiting.map { Instruction.queryOrVoid($0) }) }
+            if random.chance(50) {
+                decide(driver.lookUp(waiting.map { .queryOrVoid($0) }, horizon: driver.sequence.horizon))
+            }
             closeDay(day)
         default: records()
         }
@@ -89,7 +100,14 @@ struct RandomWorld {
     mutating func records() {
         let count = Int(random.below(random.chance(10) ? 200 : 12))
         let records = (0..<count).map { _ in randomRecord() }
-        decide(records)
+        var (horizon, ahead) = (pipeline.last?.horizon ?? driver.sequence.horizon, 0)
+        if leader != nil {
+            if leader!.chance(30) { horizon = driver.highestHorizon }
+            if leader!.chance(30) { driver.release() }
+            ahead = Int(leader!.below(5))
+        }
+        pipeline.append(driver.lookUp(records, horizon: horizon))
+        while pipeline.count > ahead { decide(pipeline.removeFirst()) }
     }
 
     /// Mostly some milliseconds pass, sometimes seconds, so that responses are late, and rarely hours.
@@ -102,7 +120,10 @@ struct RandomWorld {
     }
 
     /// One entry with these records, and perhaps with confirmations of credits.
-    private mutating func decide(_ records: [Instruction]) {
+    private mutating func decide(_ request: LookedUp) {
+        let records = request.records
+        driver.sequence.horizon = request.horizon
+        facts += request.facts.count
         passTime()
         let flush = random.chance(30)
         let confirmations = (2...3).compactMap { other -> CreditConfirmation? in
@@ -115,7 +136,7 @@ struct RandomWorld {
         let credits = batchesOfNeighbours()
         if random.chance(30) { driver.sequence.windows = directory }
         let decisions = driver.entry(at: WallTime(clock), flush: flush) { builder in
-            for record in records { builder.append(record) }
+            request.append(to: &builder)
             for confirmation in confirmations { _ = builder.add(confirmation) }
             for batch in credits { _ = builder.add(batch) }
         }
@@ -172,6 +193,10 @@ struct RandomWorld {
             #expect(reply.prefunded + reply.settled + unsettled == money, "participant \(id)")
         }
         compareWindows()
+        for id in decided.suffix(300) where !driver.ledger.isExpired(id.day) {
+            let (hit, seen) = (driver.lookup(id), model.seen[id.day]?[model.fingerprint(id)])
+            #expect(hit?.outcome == seen?.outcome && hit?.ordinal.rawValue == seen?.ordinal, "\(id)")
+        }
         #expect(driver.ledger.openDays == model.openDays)
         #expect(driver.ledger.reservationCount == model.reservations.count)
         #expect(driver.ledger.imbalances().allSatisfy { $0.amount == 0 })
@@ -217,9 +242,22 @@ struct ModelComparisonTests {
         #expect(world.comparisons > 100)
     }
 
-    @Test("few fingerprints: other ids are met under the same one", arguments: [UInt64(5), 6])
-    func collisions(seed: UInt64) {
-        var world = RandomWorld(seed: seed, mask: 0xFF0_0000_0FFF)
+    @Test("nearly all is in runs, and look-ups are some entries ahead of apply", arguments: [0, 4, 1_024])
+    func runs(ceilings: Int) {
+        var world = RandomWorld(seed: 7 + UInt64(ceilings), ceilings: ceilings)
+        for step in 0..<1_500 {
+            world.step()
+            if step % 50 == 0 { world.compare() }
+        }
+        world.compare()
+        world.drain()
+        #expect(world.facts > 500 && world.driver.runs.found == [.ids, .refunds])
+        #expect(world.reached.isSuperset(of: [.refundExceeded, .notRefundable, .noted, .notFailed, .dayClosed]))
+    }
+
+    @Test("few fingerprints: other ids are met under the same one, also in runs", arguments: [nil, 0])
+    func collisions(ceilings: Int?) {
+        var world = RandomWorld(seed: 5, mask: 0xFF0_0000_0FFF, ceilings: ceilings)
         for _ in 0..<300 { world.step() }
         world.compare()
         world.drain()

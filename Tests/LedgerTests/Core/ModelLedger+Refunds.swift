@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Refunds, one by one, and the payments that they belong to.
+/// Refunds, one by one. None is ever forgotten.
 extension ModelLedger {
     /// A payment of which something was refunded, and who has done that.
     struct Refunded: Equatable {
@@ -19,19 +19,6 @@ extension ModelLedger {
         let earlier = refunds.filter { Refunded($0) == payment }
         if let first = earlier.first, first.refund != refund.refund { return .refundExceeded }
         if earlier.reduce(refund.amount, { $0 + $1.amount }) > refund.refund!.originalAmount { return .refundExceeded }
-        let own = refunded.count { $0.participant.direct == payment.participant.direct }
-        return refunded.contains(payment) || own < refundRoom - refunded.count ? nil : .notRefundable
-    }
-
-    mutating func add(_ refund: Instruction) {
-        refunds.append(refund)
-        if !refunded.contains(Refunded(refund)) { refunded.append(Refunded(refund)) }
-    }
-
-    /// After a new business day, the refunds of old payments are forgotten.
-    mutating func forgetRefunds() {
-        let first = firstDay
-        refunds.removeAll { Int($0.relatedID.day.rawValue) < first }
-        refunded.removeAll { Int($0.payment.day.rawValue) < first }
+        return nil
     }
 }

@@ -37,8 +37,6 @@ struct ModelLedger {
     /// How many payments may wait for authorisation.
     let room: Int
     let refundDays: Int
-    /// Of how many payments something may be refunded.
-    let refundRoom: Int
     var participants: [ParticipantID: Participant] = [:]
     /// The latest permission for each instructing participant and debtors.
     var permissions: [Permission] = []
@@ -65,8 +63,6 @@ struct ModelLedger {
     var parties: [ParticipantID: Party] = [:]
     /// Refunds that are accepted or reserved.
     var refunds: [Instruction] = []
-    /// The payments that were ever refunded, as long as this is possible.
-    var refunded: [Refunded] = []
 
     init(shard: ShardID, others: [ShardID], slots: SlotMap, fingerprint: Fingerprint, options: LedgerOptions) {
         self.shard = shard
@@ -75,7 +71,6 @@ struct ModelLedger {
         self.fingerprint = fingerprint
         room = options.reservations
         refundDays = options.products.refundDays
-        refundRoom = options.products.refundedPayments
     }
 
     /// A participant, and those that it sponsors.
@@ -112,7 +107,6 @@ struct ModelLedger {
         guard day > newestDay, openDays.count < 3 else { return }
         openDays.append(day)
         newestDay = day
-        forgetRefunds()
     }
 
     mutating func close(_ day: BusinessDay) {
@@ -230,7 +224,7 @@ struct ModelLedger {
         if let party = record.authoriser, isOffline(party, instructing.id, time) {
             return party == debtor.id ? .debtorOffline : .creditorOffline
         }
-        if record.kind == .refund { add(record) }
+        if record.kind == .refund { refunds.append(record) }
         if let capKey { used[capKey, default: 0] += record.amount }
         if record.authoriser == nil {
             pay(record)

@@ -12,9 +12,9 @@ struct ReservationCheckpointTests {
         payment(1, 2, 100, sequence: $0, instructing: 6).withAuthorisation(timeout: 30)
     }
 
-    /// A replica that starts from a state and parts of the index.
+    /// A replica that starts from a state and memtables.
     private func restored(_ state: Slab, _ parts: [Slab]) throws -> ShardDriver {
-        let replica = ShardDriver(try CheckpointTests.restored(driver, state: state, deltas: parts))
+        let replica = ShardDriver(try driver.ledger.restored(from: CheckpointContent(state: state, index: parts)))
         replica.index = driver.index
         return replica
     }
@@ -50,32 +50,14 @@ struct ReservationCheckpointTests {
         #expect(replica.ledger.stateHash == driver.ledger.stateHash)
     }
 
-    @Test("an end in a later part of the index replaces the reservation in an earlier one")
-    func laterPart() throws {
+    @Test("a restored replica has the reserved slots, and the final slots that have replaced others")
+    func slots() throws {
         for request in requests { driver.decide(request, at: noon) }
-        var parts = driver.ledger.encodeCheckpoint().index
-        driver.decide(requests[0].accepting)
-        parts += driver.ledger.encodeCheckpoint().index
-        driver.decide(requests[1].rejecting(.debitDeclined))
-        let content = driver.ledger.encodeCheckpoint()
-        parts += content.index
-        try #require(parts.count == 3)
-
-        let whole = driver.ledger.encodeCheckpoint(isFull: true)
-        #expect(whole.state == content.state)
-        for some in [parts, parts + parts, whole.index] {
-            let replica = try restored(content.state, some)
-            let found = requests.map { replica.ledger.lookup($0.id) }
-            #expect(found == requests.map { driver.ledger.lookup($0.id) })
-            #expect(found.map { $0?.outcome } == [.accepted, .debitDeclined, .reserved, .reserved])
-            #expect(replica.ledger.stateHash == driver.ledger.stateHash)
-        }
-        // Without one of the ends there are still as many ids as there should be.
-        for missing in 1...2 {
-            var some = parts
-            some.remove(at: missing)
-            #expect(throws: CheckpointError.self) { try restored(content.state, some) }
-        }
+        driver.decide([requests[0].accepting, requests[1].rejecting(.debitDeclined)])
+        let before = requests.map { driver.lookup($0.id) }
+        try driver.restart()
+        #expect(requests.map { driver.lookup($0.id) } == before)
+        #expect(before.map { $0?.outcome } == [.accepted, .debitDeclined, .reserved, .reserved])
     }
 
     @Test("damaged reservations are refused, and none is trapped on")

@@ -82,10 +82,7 @@ struct ReservedFundsTests {
         driver.load([], [permission()])
         #expect(driver.decide(debit(100, 1), at: noon).outcome == .reserved)
         #expect(driver.decide(debit(100, 2, authoriser: .debtor)).outcome == .reserved)
-        let whole = driver.ledger.encodeWhole()
-        driver.ledger = try ShardLedger(
-            restoring: whole.state, deltas: whole.index, shard: ShardID(1), cluster: testCluster,
-            slots: SlotMap(shardCount: 1), shardCount: 1)
+        try driver.restart()
         #expect(driver.decide(debit(51, 3)).outcome == .permissionLimitExceeded)
         #expect(driver.decide(debit(50, 4)).outcome == .reserved)
         #expect(driver.decide(debit(250, 5, of: 3)).outcome == .reserved, "another debtor")

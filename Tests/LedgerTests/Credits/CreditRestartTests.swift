@@ -66,7 +66,7 @@ struct CreditRestartTests {
         var shards = world.shards
         let (debtor, creditor) = (world.people[0][0], world.people[1][0])
         shards[0].decide(payment(debtor, creditor, 700, sequence: 1))
-        let (saved, index) = (shards[0].ledger.encodeWhole(), shards[0].index)
+        let (saved, index) = (shards[0].ledger.encodeCheckpoint(), shards[0].index)
         shards[0].decide(payment(debtor, creditor, 200, sequence: 2))
         for shard in shards { shard.setWindows(open: 2) }
         for _ in 0..<4 { shards.exchangeCredits() }
@@ -74,7 +74,7 @@ struct CreditRestartTests {
         #expect(destination.ledger.closedThrough == WindowID(1))
         let before = destination.money(creditor)
 
-        let source = ShardDriver(try CheckpointTests.restored(shards[0], state: saved.state, deltas: saved.index))
+        let source = ShardDriver(try shards[0].ledger.restored(from: saved))
         (source.index, source.term) = (index, Term(2))
         source.setWindows(open: 2)
         shards[0] = source
@@ -145,8 +145,8 @@ struct CreditRestartTests {
         source.entry { _ = $0.add(CreditRestart(destination: ShardID(2), number: 1)) }
         #expect(source.ledger.unconfirmedBatches(to: ShardID(2)).isEmpty)
         #expect(source.ledger.creditsInFlight(to: ShardID(2), after: .zero) == 21)
-        let content = source.ledger.encodeWhole()
-        let restored = try CheckpointTests.restored(source, state: content.state, deltas: content.index)
+        let content = source.ledger.encodeCheckpoint()
+        let restored = try source.ledger.restored(from: content)
         #expect(restored.encodeState() == content.state)
 
         for _ in 0..<4 { world.shards.exchangeCredits() }

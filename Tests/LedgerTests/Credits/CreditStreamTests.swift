@@ -184,7 +184,7 @@ struct CreditStreamTests {
         #expect(destination.ledger.position(of: indirect.id).available == 80)
         #expect(destination.ledger.position(of: ParticipantID(sponsor)).available == before + 70)
         let content = destination.ledger.encodeCheckpoint()
-        let restored = try CheckpointTests.restored(destination, state: content.state, deltas: content.index)
+        let restored = try destination.ledger.restored(from: content)
         #expect(
             restored.position(of: ParticipantID(sponsor)) == destination.ledger.position(of: ParticipantID(sponsor)))
     }
@@ -223,7 +223,7 @@ struct CreditStreamTests {
         #expect(destination.ledger.incomingCursor(from: ShardID(1)) == first.cursor)
         #expect(destination.decide(payment(creditor, world.people[1][1], 1, sequence: 1)).outcome == .accepted)
         let content = destination.ledger.encodeCheckpoint()
-        let restored = try CheckpointTests.restored(destination, state: content.state, deltas: content.index)
+        let restored = try destination.ledger.restored(from: content)
         #expect(restored.haltedStreams == [halted])
     }
 
@@ -398,7 +398,8 @@ struct CreditStreamTests {
         let place = try #require((0...state.count - one.count).last { Array(state[$0..<$0 + one.count]) == one })
         let sum = 2 * UInt128(UInt64.max) + 5
         state.replaceSubrange(place..<place + one.count, with: bytes(sum, 40_000_000))
-        let driver = ShardDriver(try CheckpointTests.restored(source, state: Slab(state), deltas: content.index))
+        let driver = ShardDriver(
+            try source.ledger.restored(from: CheckpointContent(state: Slab(state), index: content.index)))
         driver.index = source.index
         #expect(driver.ledger.creditsInFlight(to: ShardID(2), after: .zero) == sum)
         if endsWindow { driver.setWindows(open: 2) }

@@ -47,7 +47,7 @@ struct ForgetfulShards {
     private func state(of place: Int) -> Saved {
         let driver = shards[place]
         return Saved(
-            content: driver.ledger.encodeWhole(), index: driver.index, term: driver.term, paid: paid[place])
+            content: driver.ledger.encodeCheckpoint(), index: driver.index, term: driver.term, paid: paid[place])
     }
 
     // MARK: Histories
@@ -108,7 +108,7 @@ struct ForgetfulShards {
     mutating func lose(_ place: Int) throws -> Int {
         let old = saved[place]
         let driver = ShardDriver(
-            try CheckpointTests.restored(shards[place], state: old.content.state, deltas: old.content.index))
+            try shards[place].ledger.restored(from: old.content))
         (driver.index, driver.term) = (old.index, old.term.next)
         shards[place] = driver
         defer { paid[place] = old.paid }
@@ -185,8 +185,8 @@ struct ForgetfulShards {
 
     func expectEqualRestores() throws {
         for driver in shards {
-            let content = driver.ledger.encodeWhole()
-            let restored = try CheckpointTests.restored(driver, state: content.state, deltas: content.index)
+            let content = driver.ledger.encodeCheckpoint()
+            let restored = try driver.ledger.restored(from: content)
             #expect(restored.encodeState() == content.state)
         }
     }

@@ -118,10 +118,7 @@ struct BlockTests {
             if let page = restarted.ledger.update(after: shard.ledger.directoryCursor, maxBytes: 1) {
                 shard.entry { _ = $0.add(page) }
             }
-            let whole = shard.ledger.encodeWhole()
-            shard.ledger = try ShardLedger(
-                restoring: whole.state, deltas: whole.index, shard: ShardID(1), cluster: testCluster,
-                slots: shard.ledger.slots, shardCount: 1)
+            try shard.restart()
             guard round % 20 == 0 else { continue }
             fetch()
             for account in UInt64(1)...6 {

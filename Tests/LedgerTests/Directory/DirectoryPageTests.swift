@@ -30,8 +30,8 @@ struct DirectoryPageTests {
             changed.netDebitCap += random.below(1_000)
             driver.load([changed])
 
-            let content = driver.ledger.encodeCheckpoint(isFull: true)
-            let restored = try CheckpointTests.restored(driver, state: content.state, deltas: content.index)
+            let content = driver.ledger.encodeCheckpoint()
+            let restored = try driver.ledger.restored(from: content)
             let known = people[..<(start + 8)].map(\.id)
             driver.entry(flush: true) { builder in
                 for _ in 0..<40 {

@@ -51,7 +51,7 @@ struct SecretTests {
         #expect(driver.ledger.secret == testSecret && driver.decide(paid).status == .needsDuplicateCheck)
 
         let content = driver.ledger.encodeCheckpoint()
-        let restored = try CheckpointTests.restored(driver, state: content.state, deltas: content.index)
+        let restored = try driver.ledger.restored(from: content)
         #expect(restored.secret == testSecret && restored.lookup(paid.id)?.outcome == .accepted)
     }
 

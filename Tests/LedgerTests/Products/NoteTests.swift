@@ -66,7 +66,7 @@ struct NoteTests {
         driver.decide(note(failed, successors[0]))
         driver.decide(.queryOrVoid(successors[0].id))
         let content = driver.ledger.encodeCheckpoint()
-        let ledger = try CheckpointTests.restored(driver, state: content.state, deltas: content.index)
+        let ledger = try driver.ledger.restored(from: content)
         let replica = ShardDriver(ledger)
         replica.index = driver.index
         replica.expectKnown(note(failed, successors[1]), .noted)

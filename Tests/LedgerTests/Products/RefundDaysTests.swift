@@ -10,7 +10,8 @@ private struct RefundWorld {
     static let days = 30
 
     var random: SeededRandom
-    let driver = ShardDriver(options: LedgerOptions(products: ProductLimits(refundDays: RefundWorld.days)))
+    let driver = ShardDriver(
+        options: LedgerOptions(products: ProductLimits(refundDays: RefundWorld.days)).with(runRecords: 8))
     /// What was given back of each payment, also of those that the shard has forgotten.
     var refunded: [TransactionID: UInt64] = [:]
     var reached: Set<Outcome> = []
@@ -19,7 +20,6 @@ private struct RefundWorld {
     private var day = testDay
     private var clock = noon.rawValue
     private var sequence: UInt64 = 0
-    private var indexParts: [Slab] = []
 
     init(seed: UInt64) {
         random = SeededRandom(seed: seed)
@@ -38,7 +38,9 @@ private struct RefundWorld {
 
     mutating func step() throws {
         clock += 2_000_000 + random.below(4_000_000)
-        if random.chance(5) { try restart() }
+        if random.chance(5) { try driver.restart() }
+        if random.chance(20) { driver.sequence.horizon = driver.highestHorizon }
+        if random.chance(20) { driver.release() }
         if !waiting.isEmpty, random.chance(35) {
             return end(waiting.remove(at: Int(random.below(UInt64(waiting.count)))))
         }
@@ -48,9 +50,7 @@ private struct RefundWorld {
         if random.chance(40) { refunds[0] = refunds[0].withAuthorisation(.creditor, timeout: 100) }
         // Two programs at the same time.
         if random.chance(30) { refunds.append(refund(of: original)) }
-        let decisions = driver.entry(at: WallTime(clock)) { builder in
-            for refund in refunds { builder.append(refund) }
-        }
+        let decisions = driver.decide(refunds, at: WallTime(clock))
         for (refund, decision) in zip(refunds, decisions) {
             let outcome = take(refund)
             #expect(decision.outcome == outcome && decision.status == .decided, "\(refund)")
@@ -98,13 +98,6 @@ private struct RefundWorld {
         if outcome != .accepted { refunded[refund.relatedID, default: 0] -= refund.amount }
         reached.insert(outcome)
     }
-
-    /// The shard goes on from a checkpoint.
-    private mutating func restart() throws {
-        let content = driver.ledger.encodeCheckpoint()
-        indexParts += content.index
-        driver.ledger = try CheckpointTests.restored(driver, state: content.state, deltas: indexParts)
-    }
 }
 
 @Suite("Refunds over many business days")
@@ -118,6 +111,7 @@ struct RefundDaysTests {
         }
         let sum = world.refunded.values.reduce(0, +)
         #expect(world.driver.money(1)[0] == 1_000_000 - Int128(sum))
+        #expect(world.driver.runs.found.contains(.refunds) && world.driver.ledger.firstKept(.refunds) > .zero)
         #expect(
             world.reached == [
                 .accepted, .reserved, .refundExceeded, .notRefundable, .creditorTimeout, .creditorAccountClosed,

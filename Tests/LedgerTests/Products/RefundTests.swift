@@ -9,9 +9,9 @@ import Wire
 struct RefundTests {
     private let paid = payment(2, 1, 100, sequence: 1)
 
-    private func driver(days: Int = 30, room: Int = 1_000) -> ShardDriver {
+    private func driver(days: Int = 30, runRecords: Int = 8) -> ShardDriver {
         let driver = ShardDriver(
-            options: LedgerOptions(products: ProductLimits(refundDays: days, refundedPayments: room)))
+            options: LedgerOptions(products: ProductLimits(refundDays: days)).with(runRecords: runRecords))
         driver.load([bank(1), bank(2), bank(3), sponsored(1, by: 1)])
         driver.open(testDay)
         return driver
@@ -71,7 +71,7 @@ struct RefundTests {
         #expect(driver.decide(authoriser).outcome == .reserved)
         driver.open(testDay.next)
         let content = driver.ledger.encodeCheckpoint()
-        let restored = try CheckpointTests.restored(driver, state: content.state, deltas: content.index)
+        let restored = try driver.ledger.restored(from: content)
         let replica = ShardDriver(restored)
         replica.index = driver.index
         for one in [driver, replica] {
@@ -88,17 +88,53 @@ struct RefundTests {
         #expect(replica.ledger.encodeState() == driver.ledger.encodeState())
     }
 
-    @Test("no participant takes the room of the others, with those that it sponsors")
-    func room() {
-        let driver = driver(room: 4)
-        let indirect = sponsored(1, by: 1).id.rawValue
-        let payments = (UInt64(1)...5).map { payment(2, 1, 100, sequence: $0) }
-        #expect(driver.decide(refund(1, 1, of: payments[0])).outcome == .accepted)
-        #expect(driver.decide(refund(1, 2, of: payments[1], by: indirect)).outcome == .accepted)
-        #expect(driver.decide(refund(1, 3, of: payments[2])).outcome == .notRefundable)
-        #expect(driver.decide(refund(1, 4, of: payments[3], by: 3)).outcome == .accepted)
-        // More of the same payment needs no room.
-        #expect(driver.decide(refund(99, 5, of: payments[0])).outcome == .accepted)
+    @Test("the cap is exact when the sum is in a run, also for two refunds that were looked up together")
+    func capInRuns() {
+        let driver = driver()
+        #expect(driver.decide(refund(30, 1)).outcome == .accepted)
+        driver.moveToRuns()
+        #expect(driver.decide(refund(10, 2)).outcome == .accepted)
+        driver.moveToRuns()
+        let requests = [refund(50, 3), refund(11, 4), refund(10, 5)].map {
+            driver.lookUp([$0], horizon: driver.sequence.horizon)
+        }
+        #expect(requests.allSatisfy { $0.facts.count == 1 })
+        let outcomes = requests.map { request in driver.entry { request.append(to: &$0) }[0].outcome }
+        #expect(outcomes == [.accepted, .refundExceeded, .accepted])
+    }
+
+    @Test("a void frees the amount of a reserved refund whose row the horizon has passed", arguments: [false, true])
+    func reservedBelowHorizon(restarts: Bool) throws {
+        let driver = driver()
+        let waiting = refund(70, 2).withAuthorisation(.creditor)
+        #expect(driver.decide([refund(20, 1), waiting]).map(\.outcome) == [.accepted, .reserved])
+        driver.moveToRuns()
+        if restarts { try driver.restart() }
+        #expect(driver.decide(refund(11, 3)).outcome == .refundExceeded)
+        // The leader looks these up while the refund is still reserved.
+        let next = driver.lookUp([refund(81, 4), refund(79, 5)], horizon: driver.sequence.horizon)
+        #expect(driver.decide(.queryOrVoid(waiting.id)).outcome == .voided)
+        #expect(driver.entry { next.append(to: &$0) }.map(\.outcome) == [.refundExceeded, .accepted])
+        driver.moveToRuns()
+        #expect(driver.decide([refund(2, 6), refund(1, 7)]).map(\.outcome) == [.refundExceeded, .accepted])
+        #expect(driver.money(1) == [999_900, 0])
+    }
+
+    @Test("any number of payments can be refunded, and the state does not grow with them")
+    func many() {
+        let driver = driver(runRecords: 4_096)
+        let size = driver.ledger.encodeState().count
+        func refunds(_ amount: UInt64, _ originals: some Sequence<UInt64>) -> [Instruction] {
+            originals.map { refund(amount, amount << 20 + $0, of: payment(2, 1, 3, sequence: $0)) }
+        }
+        for start in stride(from: UInt64(0), to: 40_000, by: 8_000) {
+            #expect(driver.decide(refunds(1, start..<start + 8_000)).allSatisfy { $0.outcome == .accepted })
+            driver.moveToRuns()
+        }
+        #expect(driver.ledger.encodeState().count < size + 200 && driver.ledger.encodeCheckpoint().index.count == 1)
+        let some = stride(from: UInt64(0), to: 40_000, by: 97)
+        #expect(driver.decide(refunds(3, some)).allSatisfy { $0.outcome == .refundExceeded })
+        #expect(driver.decide(refunds(2, some)).allSatisfy { $0.outcome == .accepted })
     }
 
     @Test("nobody refunds for somebody else, also if it may debit this participant")

@@ -102,7 +102,7 @@ struct WindowTests {
         #expect(driver.ledger.report(of: WindowID(1))?.rows.map(\.due) == [50, 0, 0])
 
         let content = driver.ledger.encodeCheckpoint()
-        let restored = ShardDriver(try CheckpointTests.restored(driver, state: content.state, deltas: content.index))
+        let restored = ShardDriver(try driver.ledger.restored(from: content))
         restored.index = driver.index
         for driver in [driver, restored] {
             driver.setWindows(open: 3, settled: 1)
@@ -129,7 +129,7 @@ struct WindowTests {
             #expect(driver.ledger.report(of: WindowID(last + 1))?.rows.isEmpty == true)
         }
         let content = driver.ledger.encodeCheckpoint()
-        let restored = try CheckpointTests.restored(driver, state: content.state, deltas: content.index)
+        let restored = try driver.ledger.restored(from: content)
         for ledger in [driver.ledger, restored] {
             #expect(ledger.closedThrough == WindowID(200))
             #expect(ledger.report(of: WindowID(200 - kept)) == nil && ledger.report(of: WindowID(201)) == nil)
@@ -143,7 +143,7 @@ struct WindowTests {
         for _ in 0..<600 { world.step() }
         let ledger = world.driver.ledger
         let content = ledger.encodeCheckpoint()
-        let restored = try CheckpointTests.restored(world.driver, state: content.state, deltas: content.index)
+        let restored = try world.driver.ledger.restored(from: content)
         #expect(ledger.closedThrough > WindowID(2))
         #expect(restored.sequence == ledger.sequence && restored.awaitedShards == ledger.awaitedShards)
         #expect(restored.closedThrough == ledger.closedThrough && restored.settledThrough == ledger.settledThrough)

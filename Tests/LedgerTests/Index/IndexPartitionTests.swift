@@ -3,12 +3,10 @@ import Ledger
 import TestKit
 import Testing
 
-@Suite("Transaction index of a day")
+@Suite("The transaction index in memory")
 struct IndexPartitionTests {
-    func slot(_ fingerprint: UInt64, _ n: Int) -> IndexSlot {
-        IndexSlot(
-            fingerprint: fingerprint, ordinal: Ordinal(UInt64(n)),
-            outcome: Outcome.allCases[n % Outcome.allCases.count], bodyCheck: UInt16(truncatingIfNeeded: n))
+    func slot(_ fingerprint: UInt64, _ n: Int, tag: UInt64 = 0, _ outcome: Outcome = .accepted) -> IndexSlot {
+        IndexSlot(IndexKey(fingerprint: fingerprint, tag: tag << 56), ordinal: Ordinal(UInt64(n)), outcome: outcome)
     }
 
     /// Masks keep few bits: pages that cannot be told apart by the low ones, lines that all begin at one slot, one
@@ -19,34 +17,37 @@ struct IndexPartitionTests {
     func model(mask: UInt64) {
         var random = SeededRandom(seed: mask)
         let index = IndexPartition()
-        var model: [UInt64: IndexSlot] = [:]
+        var model: [IndexKey: IndexSlot] = [:]
+        func wanted(_ key: IndexKey) -> IndexSlot? {
+            model[key].flatMap { $0.ordinal >= index.floor || $0.outcome == .reserved ? $0 : nil }
+        }
         for n in 0..<60_000 {
-            let fingerprint = random.next() & mask
-            let new = slot(fingerprint, n)
-            #expect(index.find(fingerprint) == model[fingerprint])
-            #expect(index.insert(new) == (model[fingerprint] == nil))
-            if model[fingerprint] == nil { model[fingerprint] = new }
+            if n > 30_000, n % 5_000 == 0 { index.floor = Ordinal(UInt64(n - 10_000)) }
+            let new = slot(random.next() & mask, n, tag: random.below(2), n % 50 == 0 ? .reserved : .voided)
+            #expect(index.find(new.key) == wanted(new.key))
+            index.store(new)
+            model[new.key] = new
         }
-        #expect(index.count == model.count)
-        for (fingerprint, slot) in model { #expect(index.find(fingerprint) == slot) }
-        for _ in 0..<10_000 {
-            let fingerprint = random.next() & mask
-            #expect(index.find(fingerprint) == model[fingerprint])
-        }
+        for key in model.keys { #expect(index.find(key) == wanted(key)) }
     }
 
-    @Test("the digest does not depend on the order, and depends on every slot")
-    func digest() {
-        let forward = IndexPartition()
-        let backward = IndexPartition()
-        let other = IndexPartition()
-        for n in 0..<5_000 {
-            forward.insert(slot(UInt64(n) &* 0x9E37_79B9_7F4A_7C15, n))
-            backward.insert(slot(UInt64(4_999 - n) &* 0x9E37_79B9_7F4A_7C15, 4_999 - n))
-            other.insert(slot(UInt64(n) &* 0x9E37_79B9_7F4A_7C15, n == 77 ? 78 : n))
+    @Test("memory stops growing while the floor rises, and no reserved slot is dropped")
+    func floor() {
+        var random = SeededRandom(seed: 9)
+        let index = IndexPartition()
+        let (kept, step) = (20_000, 5_000)
+        var needed: [IndexSlot] = []
+        var early = 0
+        for n in 0..<600_000 {
+            if n >= kept, n % step == 0 { index.floor = Ordinal(UInt64(n - kept)) }
+            if n == 200_000 { early = index.byteCount }
+            let new = slot(random.next(), n, n % 1_000 == 0 ? .reserved : .accepted)
+            index.store(new)
+            if new.outcome == .reserved || n >= 600_000 - kept { needed.append(new) }
         }
-        #expect(forward.digest == backward.digest)
-        #expect(forward.digest != other.digest)
+        #expect(needed.allSatisfy { index.find($0.key) == $0 })
+        // The memory grows in steps of 1 MiB. Without a floor it would be 16 MB.
+        #expect(index.byteCount <= early + 1 << 20 + 4_096 && index.byteCount < 128 * (kept + step))
     }
 
     @Test("memory stays within 28 bytes a record while it grows")
@@ -55,7 +56,7 @@ struct IndexPartitionTests {
         let index = IndexPartition()
         var worst = 0.0
         for n in 1...3_000_000 {
-            index.insert(slot(random.next(), n))
+            index.store(slot(random.next(), n))
             if n >= 700_000, n % 20_000 == 0 { worst = max(worst, Double(index.byteCount) / Double(n)) }
         }
         #expect(worst <= 28, "\(worst) bytes a record at worst")
