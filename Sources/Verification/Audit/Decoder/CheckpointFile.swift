@@ -7,9 +7,7 @@ struct CheckpointFile {
     var index: UInt64
     var term: UInt64
     var path: String
-    /// The checkpoint whose index this one continues; 0 if it is complete in itself.
-    var previous: UInt64
-    /// Section 0 is the ledger's whole state. Section 1 is this checkpoint's part of the index.
+    /// Section 0 is the ledger's state. Section 1 has its memtables.
     var sections: [(offset: Int, length: Int, crc: UInt32)]
 
     /// The bytes of a section; `nil` if they are damaged. A missing section is empty.
@@ -33,7 +31,6 @@ struct CheckpointFile {
         shard = UInt16(truncatingIfNeeded: bytes.little(12, UInt32.self))
         index = bytes.little(32)
         term = bytes.little(40)
-        previous = bytes.little(48)
         sections = []
         for at in 0..<Int(bytes.little(56, UInt32.self)) {
             let (offset, length): (UInt64, UInt64) = (bytes.little(64 + at * 24), bytes.little(72 + at * 24))

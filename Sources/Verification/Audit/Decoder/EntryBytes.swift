@@ -3,8 +3,8 @@ import ClearingModel
 /// The first 64 bytes of a data entry's payload (docs/reference/entries.md, "Header").
 struct EntryHead {
     static let size = 64
-    /// Also the schema of states and of parts of the index.
-    static let schema: UInt16 = 9
+    /// Also the schema of states.
+    static let schema: UInt16 = 10
     static let recordSize = 128
 
     var records: Int
@@ -15,6 +15,10 @@ struct EntryHead {
     var windows: WindowState
     /// In microseconds. All running timeouts move by as much.
     var timeShift: Int64
+    /// Ledgers treat the final slots and the rows below this ordinal as absent, unless a fact names them.
+    var horizon: UInt64
+    /// Ascending by record, and at most one for each.
+    var facts: [FactBytes] = []
     var sections: [(type: UInt16, body: UnsafeRawBufferPointer)] = []
 
     /// Checks the header against the length of the payload and against all limits.
@@ -28,7 +32,7 @@ struct EntryHead {
         guard records <= Limits.maximumRecords else { throw DecodeError("\(records) records") }
         ledgerTime = payload.little(8)
         firstOrdinal = payload.little(16)
-        guard firstOrdinal <= 1 << 40 - UInt64(records) else { throw DecodeError("ordinal \(firstOrdinal)") }
+        guard firstOrdinal <= 1 << 48 - UInt64(records) else { throw DecodeError("ordinal \(firstOrdinal)") }
         let sectionBytes = Int(payload.little(24, UInt32.self))
         let flags: UInt32 = payload.little(28)
         guard flags <= 1 else { throw DecodeError("unknown flags \(flags)") }
@@ -38,14 +42,14 @@ struct EntryHead {
             throw DecodeError("window \(windows.open) is open, and window \(windows.settled) is settled")
         }
         timeShift = Int64(bitPattern: payload.little(48))
-        guard payload.little(44, UInt32.self) == 0, payload.little(56, UInt64.self) == 0 else {
-            throw DecodeError("the header's reserved bytes are not zero")
-        }
+        horizon = payload.little(56)
+        guard horizon <= firstOrdinal else { throw DecodeError("horizon \(horizon) above ordinal \(firstOrdinal)") }
         let start = Self.size + records * Self.recordSize
-        guard sectionBytes <= Limits.maximumSectionBytes, start + sectionBytes == payload.count else {
+        let factBytes = Int(payload.little(44, UInt32.self)) * FactBytes.size
+        guard sectionBytes <= Limits.maximumSectionBytes, start + sectionBytes + factBytes == payload.count else {
             throw DecodeError(
-                "\(records) records and \(sectionBytes) section bytes do not match the length of \(payload.count) bytes"
-            )
+                "\(records) records, \(sectionBytes) section bytes and \(factBytes) fact bytes do not match the length "
+                    + "of \(payload.count) bytes")
         }
         var reader = ByteReader(payload.slice(start, sectionBytes))
         while reader.left > 0 {
@@ -57,6 +61,14 @@ struct EntryHead {
         let sectionCount = Int(payload.little(32, UInt32.self))
         guard sections.count == sectionCount else {
             throw DecodeError("\(sections.count) sections where the header says \(sectionCount)")
+        }
+        reader = ByteReader(payload.slice(start + sectionBytes, factBytes))
+        while reader.left > 0 {
+            let fact = try FactBytes(&reader, horizon: horizon)
+            guard fact.record < records, fact.record > facts.last?.record ?? -1 else {
+                throw DecodeError("a fact for record \(fact.record) is out of order")
+            }
+            facts.append(fact)
         }
     }
 }

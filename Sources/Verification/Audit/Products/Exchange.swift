@@ -34,7 +34,7 @@ struct ExchangeCheck {
         func model(_ shard: ShardID) -> ShardModel? { replay.shard(UInt64(shard.rawValue))?.model }
         guard model(slots.route(payment.id))?.outcome(of: id) == Outcome.accepted.rawValue else { return 0 }
         let key = RefundBook.Key(payment: id, participant: payment.creditor)
-        let refunded = model(slots.home(of: payment.creditor))?.products.refunds.sums[key]?.refunded ?? 0
+        let refunded = model(slots.home(of: payment.creditor))?.products.refunds.sum(of: key)?.refunded ?? 0
         return payment.amount - min(refunded, payment.amount)
     }
 }

@@ -27,33 +27,36 @@ struct ProductBooks {
 
     init(_ limits: ProductLimits) { refunds = RefundBook(days: limits.refundDays) }
 
-    /// Rule 13: why its product refuses a payment; `nil` if it does not.
-    @inline(__always)
-    func refusal(of record: RecordBytes, newestDay: UInt16) -> Outcome? {
-        record.kind == RecordBytes.Kind.refund ? refunds.refusal(of: record, newestDay: newestDay) : nil
-    }
-
     /// A payment was accepted without authorisation, or reserved.
     @inline(__always)
-    mutating func taken(_ record: RecordBytes) {
-        if record.kind == RecordBytes.Kind.refund { refunds.add(record) }
+    mutating func taken(_ record: RecordBytes, _ ordinal: UInt64) {
+        if record.kind == RecordBytes.Kind.refund { refunds.add(record, ordinal) }
     }
 
     /// A reserved payment has ended.
-    mutating func ended(_ payment: Instruction, as outcome: Outcome) {
+    mutating func ended(_ payment: Instruction, as outcome: Outcome, _ ordinal: UInt64) {
         switch payment.product {
-        case .refund(let refund) where outcome != .accepted: refunds.takeBack(refund, in: payment)
+        case .refund: refunds.end(payment, isAccepted: outcome == .accepted, ordinal)
         case .sourceLeg where outcome == .accepted: sourceLegs.append(payment)
         default: break
         }
     }
 
-    mutating func dayOpened(_ day: UInt16) { refunds.dayOpened(day) }
-
-    mutating func restore(_ reader: inout ByteReader) throws(DecodeError) { try refunds.restore(&reader) }
+    /// - Parameter reserved: the payments that await authorisation.
+    mutating func restore(_ reader: inout ByteReader, reserved: [Instruction]) throws(DecodeError) {
+        try refunds.restore(&reader, reserved: reserved.filter { $0.kind == .refund })
+    }
 
     /// What is different in the books of a checkpoint; `nil` if nothing is.
     func difference(to other: ProductBooks) -> String? { refunds.difference(to: other.refunds) }
+}
+
+extension ShardModel {
+    /// Rule 13: why its product refuses a payment; `nil` if it does not.
+    @inline(__always)
+    func productRefusal(of record: RecordBytes, _ ordinal: UInt64) -> Outcome? {
+        record.kind == RecordBytes.Kind.refund ? refundRefusal(of: record, ordinal) : nil
+    }
 }
 
 extension Replay {

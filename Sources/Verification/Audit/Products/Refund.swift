@@ -1,5 +1,4 @@
 import ClearingModel
-import Text
 
 extension RecordBytes {
     /// Of a refund: the amount of the original, as the sender states it.
@@ -29,147 +28,134 @@ struct RefundBook {
         var refunded: UInt64
     }
 
-    /// Some participants with their sponsor, and a business day of payments that they refund.
-    private struct Holder: Hashable {
-        var day: UInt16
-        var participant: ParticipantID
+    /// The sum after the record with this ordinal.
+    struct Version: Hashable {
+        var ordinal: UInt64
+        var sum: Sum
     }
 
-    /// The number of payments for which a shard has room.
-    private static let room = 1 << 15
+    struct Row {
+        /// `nil` if the replay has the row only from a memtable.
+        var key: Key?
+        /// Ascending. The first has the ordinal 0 if it is from below the border.
+        var versions: [Version] = []
 
-    private(set) var sums: [Key: Sum] = [:]
-    private var held: [Holder: Int] = [:]
-    private let days: Int
+        var sum: Sum { versions[versions.count - 1].sum }
+    }
 
-    /// - Parameter days: number of business days on which a payment can be refunded.
+    /// The key for the fingerprints of rows.
+    var hash = SipKey(k0: 0, k1: 0)
+    /// By `RowBytes.key`.
+    private(set) var rows: [UInt64: Row] = [:]
+    /// What the replay believes that rows were at the border, because of a fact or for lack of one. `nil` = no row.
+    private(set) var believed: [UInt64: Sum?] = [:]
+    /// No row that the replay may need is older than this ordinal.
+    private(set) var firstOrdinal: UInt64 = 0
+    /// The number of reserved refunds of each row that has some. Ledgers keep these rows in memory.
+    private var held: [Key: Int] = [:]
+    /// As in `RestoredIndex`.
+    private var border: UInt64 = 0
+    /// Number of business days on which a payment can be refunded.
+    let days: Int
+
     init(days: Int) { self.days = days }
 
-    /// Why a refund is refused; `nil` if it is not.
-    func refusal(of refund: RecordBytes, newestDay: UInt16) -> Outcome? {
-        let (key, newest) = (refund.key, Int(newestDay))
-        let range = newest - days + 1...newest + 1
-        guard range.contains(Int(key.payment.day)) else { return .notRefundable }
-        let known = sums[key]
-        let refunded = known?.refunded ?? 0
-        if let known, refunded > 0, known.amount != refund.statedAmount { return .refundExceeded }
-        if UInt128(refunded) + UInt128(refund.amount) > UInt128(refund.statedAmount) { return .refundExceeded }
-        guard known == nil else { return nil }
-        let participant = key.participant.direct
-        var own = 0
-        for day in range {
-            own += UInt16(exactly: day).flatMap { held[Holder(day: $0, participant: participant)] } ?? 0
-        }
-        return own < Self.room - sums.count ? nil : .notRefundable
+    private func number(_ key: Key) -> UInt64 {
+        let words = (key.payment, UInt64(key.participant.rawValue))
+        return withUnsafeBytes(of: words) { hash.hash($0) } ^ key.payment.dayAndSequence << 48
+    }
+
+    func sum(of key: Key) -> Sum? { rows[number(key)]?.sum }
+
+    /// The sum that decides a refund, and whether a ledger knows it only from a fact.
+    fileprivate mutating func look(up key: Key, _ horizon: UInt64) -> (sum: Sum, needsFact: Bool)? {
+        let number = number(key)
+        if let last = rows[number]?.versions.last { return (last.sum, last.ordinal < horizon && held[key] == nil) }
+        if border > 0 { believed[number] = .some(nil) }
+        return nil
+    }
+
+    /// Whether this may be the last sum of a refund's row below the horizon. If only the fact can tell, the replay
+    /// believes it from now on.
+    mutating func confirm(_ sum: Sum, _ refund: RecordBytes, _ horizon: UInt64) -> Bool {
+        let number = number(refund.key)
+        if let known = rows[number]?.versions.last(where: { $0.ordinal < horizon }) { return known.sum == sum }
+        guard border > 0, believed[number] == nil else { return false }
+        believed[number] = sum
+        rows[number, default: Row(key: refund.key)].versions.insert(Version(ordinal: 0, sum: sum), at: 0)
+        return true
     }
 
     /// A refund was accepted or reserved.
-    mutating func add(_ refund: RecordBytes) {
-        let refunded = sums[refund.key]?.refunded ?? 0
-        put(refund.key, Sum(amount: refund.statedAmount, refunded: refunded + refund.amount))
+    mutating func add(_ refund: RecordBytes, _ ordinal: UInt64) {
+        let refunded = sum(of: refund.key)?.refunded ?? 0
+        put(refund.key, Sum(amount: refund.statedAmount, refunded: refunded + refund.amount), ordinal)
+        if refund.authorisedBy != .nobody { held[refund.key, default: 0] += 1 }
     }
 
-    private mutating func put(_ key: Key, _ sum: Sum) {
-        if sums.updateValue(sum, forKey: key) == nil {
-            held[Holder(day: key.payment.day, participant: key.participant.direct), default: 0] += 1
+    private mutating func put(_ key: Key, _ sum: Sum, _ ordinal: UInt64) {
+        let number = number(key)
+        rows[number, default: Row()].versions.append(Version(ordinal: ordinal, sum: sum))
+        rows[number]?.key = key
+    }
+
+    /// A reserved refund has ended. Every end is a new version of its row.
+    mutating func end(_ refund: Instruction, isAccepted: Bool, _ ordinal: UInt64) {
+        let key = Key(refund)
+        guard var sum = sum(of: key), let count = held[key] else { return }
+        held[key] = count > 1 ? count - 1 : nil
+        if !isAccepted { sum.refunded -= min(sum.refunded, refund.amount) }
+        put(key, sum, ordinal)
+    }
+
+    /// Takes the rows of a checkpoint's memtables, oldest first.
+    mutating func restore(_ versions: [RowBytes], border: UInt64) {
+        self.border = border
+        rows = [:]
+        for row in versions { rows[row.key, default: Row()].versions.append(row.version) }
+    }
+
+    mutating func restore(_ reader: inout ByteReader, reserved: [Instruction]) throws(DecodeError) {
+        for number in 0..<(try reader.count("openings of days", atMost: 1 << 16)) {
+            let opening = try reader.take(10, "the opening of a day")
+            if number == 0 { firstOrdinal = opening.little(2) }
         }
-    }
-
-    /// A reserved refund has ended, and was not accepted.
-    mutating func takeBack(_ refund: Refund, in record: Instruction) {
-        let key = Key(payment: IDWords(refund.original), participant: record.id.debtor)
-        guard let sum = sums[key] else { return }
-        sums[key]?.refunded = sum.refunded - min(sum.refunded, record.amount)
-    }
-
-    mutating func dayOpened(_ newestDay: UInt16) {
-        let oldest = Int(newestDay) - days + 1
-        sums = sums.filter { Int($0.key.payment.day) >= oldest }
-        held = held.filter { Int($0.key.day) >= oldest }
-    }
-
-    mutating func restore(_ reader: inout ByteReader) throws(DecodeError) {
-        for _ in 0..<(try reader.count("refunded payments", atMost: Limits.refundedPayments)) {
+        for refund in reserved { held[Key(refund), default: 0] += 1 }
+        for _ in 0..<(try reader.count("held rows", atMost: held.count)) {
             let payment = IDWords(parties: try reader.take(), dayAndSequence: try reader.take())
             let participant: UInt64 = try reader.take()
             let sum = Sum(amount: try reader.take(), refunded: try reader.take())
             guard let id = UInt32(exactly: participant), sum.refunded <= sum.amount else {
                 throw DecodeError("\(sum.refunded) refunded of \(sum.amount) by participant \(participant)")
             }
-            put(Key(payment: payment, participant: ParticipantID(id)), sum)
+            let key = Key(payment: payment, participant: ParticipantID(id))
+            if self.sum(of: key) == nil { put(key, sum, 0) }
+            rows[number(key)]?.key = key
         }
+        guard held.keys.allSatisfy({ sum(of: $0) != nil }) else { throw DecodeError("a reserved refund has no row") }
     }
 
     func difference(to other: RefundBook) -> String? {
-        if other.sums == sums { return nil }
-        return "its refunds of \(other.sums.count) payments are not those of the replay, of \(sums.count)"
+        if other.held == held, held.keys.allSatisfy({ other.sum(of: $0) == sum(of: $0) }) { return nil }
+        return "its \(other.held.count) held refund rows are not those of the replay, which has \(held.count)"
     }
 }
 
-/// Compares refunds with the payments that they give back. The shard that decides a refund does not know the payment,
-/// so it believes what the first refund says. Only the audit sees both, and only as long as the log has the payment.
-struct RefundCheck {
-    /// What the log says of a refunded payment.
-    private enum Payment {
-        case accepted(Instruction)
-        case notAccepted
-        /// The replay does not have the end of this payment.
-        case unknown
+extension RefundBook.Key {
+    fileprivate init(_ refund: Instruction) {
+        self.init(payment: IDWords(refund.relatedID), participant: refund.id.debtor)
     }
+}
 
-    let replay: Replay
-    let findings: Findings
-
-    func run() {
-        var unknown = 0
-        for shard in replay.shards {
-            guard let model = shard.model else { continue }
-            let refunds = model.products.refunds.sums
-            for key in refunds.keys.sorted() {
-                let row = model.row(key.participant)
-                if !check(key, refunds[key]!, currency: row < 0 ? 0 : model.accounts[row].currency) { unknown += 1 }
-            }
-        }
-        guard unknown > 0 else { return }
-        findings.note(
-            "the refunds of \(unknown.counted("payment")) could not be compared with what was paid: "
-                + "the replayed log does not say it")
-    }
-
-    /// Returns `false` if the replay does not have the payment.
-    private func check(_ key: RefundBook.Key, _ sum: RefundBook.Sum, currency: UInt16) -> Bool {
-        guard sum.refunded > 0 else { return true }
-        var paid: UInt64 = 0
-        switch find(key.payment) {
-        case .accepted(let payment) where payment.creditor == key.participant: paid = payment.amount
-        case .accepted, .notAccepted: break
-        case .unknown: return false
-        }
-        let payment = TransactionID(key.payment)
-        func money(_ units: UInt64) -> Money { Money(units, currency: currency) }
-        let text = "participant \(key.participant) has refunded \(money(sum.refunded)) of payment \(payment)"
-        if sum.refunded > paid {
-            findings.overRefund("\(text), from which it has received \(money(paid))")
-        } else if sum.amount != paid {
-            findings.note("\(text), and says that the payment was \(money(sum.amount)): it was \(money(paid))")
-        }
-        return true
-    }
-
-    private func find(_ id: IDWords) -> Payment {
-        let owner = replay.topology.slots.route(TransactionID(id))
-        guard let shard = replay.shard(UInt64(owner.rawValue)), let model = shard.model else { return .unknown }
-        let outcomes = model.outcomes
-        if let ordinal = outcomes.find(id), outcomes[ordinal] == Outcome.accepted.rawValue,
-            let record = outcomes.place(of: ordinal).flatMap(outcomes.instruction)
-        {
-            return .accepted(record)
-        }
-        // On a live cluster, the payment may be in an entry that the replay of this shard has not reached.
-        guard shard.isComplete, shard.index >= shard.log.through else { return .unknown }
-        // If the first entries are deleted, the replay starts from a checkpoint. The checkpoint has the outcomes of all
-        // payments whose day was still open, but no amounts.
-        let isKnown = shard.start == 0 || (model.openDays.map(\.day) + model.closedDays).contains(id.day)
-        return isKnown && model.outcome(of: id) != Outcome.accepted.rawValue ? .notAccepted : .unknown
+extension ShardModel {
+    /// Why a refund is refused; `nil` if it is not.
+    func refundRefusal(of refund: RecordBytes, _ ordinal: UInt64) -> Outcome? {
+        let age = Int(newestDay) - Int(refund.relatedID.day)
+        guard (-1..<products.refunds.days).contains(age) else { return .notRefundable }
+        let known = products.refunds.look(up: refund.key, horizon)
+        if known?.needsFact == true { requireFact(.row, refund.id, at: ordinal) }
+        let refunded = known?.sum.refunded ?? 0
+        if refunded > 0, known?.sum.amount != refund.statedAmount { return .refundExceeded }
+        return UInt128(refunded) + UInt128(refund.amount) > UInt128(refund.statedAmount) ? .refundExceeded : nil
     }
 }

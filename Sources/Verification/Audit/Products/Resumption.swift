@@ -10,14 +10,10 @@ extension RecordBytes {
 
 extension ShardModel {
     /// Decides a note on an open day. Its payment must have an outcome that never changes, and that is not `accepted`.
-    func decideNote(_ note: RecordBytes) -> Outcome {
-        let id = note.id.withoutNoteBit
-        let fingerprint = outcomes.fingerprint(of: id)
-        let restored = restored.find(fingerprint)
-        guard let earlier = collisions?[id, fingerprint] ?? outcomes.find(id) ?? restored?.ordinal else {
-            return .notFailed
-        }
-        let code = outcomes.ordinals.contains(earlier) ? outcomes[earlier] : restored?.outcome
+    func decideNote(_ note: RecordBytes, _ ordinal: UInt64) -> Outcome {
+        guard let payment = decision(of: note.id.withoutNoteBit) else { return .notFailed }
+        use(payment, as: .notedPayment, note.id, at: ordinal)
+        let code = payment.outcome
         #if SUANPAN_MUTATIONS
             if Mutation.active == .resumeReserved, code == Outcome.reserved.rawValue { return .noted }
         #endif

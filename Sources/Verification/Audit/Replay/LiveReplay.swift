@@ -62,6 +62,7 @@ package final class LiveReplay {
                 shard: shard, topology: topology, directory: directory, streams: streams, entries: source,
                 findings: findings, limits: limits)
             if fingerprintMask != .max { model.collisions = MaskedFingerprints(mask: fingerprintMask) }
+            model.outcomes.mask = fingerprintMask
             entries.append(source)
             models.append(model)
         }

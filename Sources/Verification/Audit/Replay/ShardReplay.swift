@@ -64,24 +64,15 @@ final class ShardReplay {
     }
 
     private func restore(_ checkpoint: CheckpointFile) throws(DecodeError) {
-        var index = RestoredIndex()
-        var link: CheckpointFile? = checkpoint
-        while let part = link, model != nil {
-            guard let section = part.section(1) else { throw DecodeError("its index is damaged in \(part.path)") }
-            try section.withUnsafeBufferPointer { bytes throws(DecodeError) in
-                try index.add(UnsafeRawBufferPointer(bytes))
-            }
-            link = checkpoints.first { $0.node == checkpoint.node && $0.index == part.previous }
-            if part.previous != 0, link == nil {
-                throw DecodeError("checkpoint \(part.previous) of its chain is missing")
-            }
-        }
         guard let state = checkpoint.section(0) else { throw DecodeError("its state is damaged") }
+        guard let memtables = checkpoint.section(1) else { throw DecodeError("its memtables are damaged") }
+        try memtables.withUnsafeBufferPointer { bytes throws(DecodeError) in
+            try model?.restore(memtables: UnsafeRawBufferPointer(bytes))
+        }
         try state.withUnsafeBufferPointer { bytes throws(DecodeError) in
             let state = UnsafeRawBufferPointer(bytes)
             if let model { try model.restore(state) } else { try directory.restore(state) }
         }
-        model?.restored = index
     }
 
     /// The ledger time of the next data entry up to `limit`; `nil` if there is none.

@@ -24,8 +24,8 @@ final class EntriesInMemory: EntrySource {
     }
 }
 
-/// The decisions of one shard's replay, by position and by id. It needs one byte for each record, and eight for each
-/// entry and for each id.
+/// The decisions of one shard's replay, by position and by id. It needs one byte for each record, eight for each
+/// id, and sixteen for each entry.
 ///
 /// Two records can decide the same id: first it is reserved, and then another record ends the reservation. Each
 /// position keeps its own outcome. The id has the last one.
@@ -33,8 +33,18 @@ final class OutcomeStore {
     private let entries: any EntrySource
     /// The key for the fingerprints of ids. No id is decided before the shard has the secret from which it is made.
     var key = SipKey(k0: 0, k1: 0)
-    /// For each id, the number of the record that decided it last, counted from the first record of the replay.
-    let ids = IDTable()
+    /// The bits of a fingerprint that the ledgers keep.
+    var mask = UInt64.max
+    /// For each id, the ordinal of the record that decided it last. A table covers `tableSpan` ordinals at most, and a
+    /// later table counts before an earlier one. `ids` is the last one.
+    private(set) var ids = IDTable(from: 0)
+    private var earlierIDs: [IDTable] = []
+    var tableSpan = IDTable.span
+    /// Unsupported records of days that were not open. Other records with this outcome have a slot.
+    var withoutSlot: Set<UInt64> = []
+    /// Σ `Slot.digest` of the final slots so far, and what it was before each entry.
+    private var digest: UInt64 = 0
+    private let digests = Column<UInt64>()
     /// The index of the first entry. `firstOrdinals` has the first ordinal of this entry and of each later one.
     private var firstIndex: UInt64 = 0
     private let firstOrdinals = Column<UInt64>()
@@ -47,9 +57,19 @@ final class OutcomeStore {
     /// Starts a data entry. The caller then calls `append` for each of its records. Returns the number of the first
     /// record. This is its ordinal if the ordinals in the log have no gap.
     func beginEntry(_ index: UInt64, firstOrdinal: UInt64, records: Int) -> UInt64 {
-        if firstOrdinals.count == 0 { (firstIndex, baseOrdinal) = (index, firstOrdinal) }
+        if firstOrdinals.count == 0 {
+            (firstIndex, baseOrdinal, ids) = (index, firstOrdinal, IDTable(from: firstOrdinal))
+        }
         // There may be entries without records before this one. They get the ordinal of the next record.
-        while firstIndex + UInt64(firstOrdinals.count) <= index { firstOrdinals.append(end) }
+        while firstIndex + UInt64(firstOrdinals.count) <= index {
+            firstOrdinals.append(end)
+            digests.append(digest)
+        }
+        if end + UInt64(records) - ids.from > tableSpan {
+            earlierIDs.insert(ids, at: 0)
+            ids = IDTable(from: end)
+        }
+        ids.reserve(records)
         codes.reserve(codes.count + records)
         return end
     }
@@ -82,7 +102,7 @@ final class OutcomeStore {
         return (firstIndex + UInt64(low - 1), Int(ordinal - firstOrdinals[low - 1]))
     }
 
-    private func id(at ordinal: UInt64) -> IDWords? {
+    func id(at ordinal: UInt64) -> IDWords? {
         place(of: ordinal).flatMap { id(index: $0.index, slot: $0.slot) }
     }
 
@@ -108,24 +128,58 @@ final class OutcomeStore {
 
     func fingerprint(of id: IDWords) -> UInt64 { withUnsafeBytes(of: id) { key.hash($0) } }
 
-    /// The ordinal of the record that decided an id last. If there is none, `cell` is the free cell of `ids` for this
-    /// id.
+    /// The slot that a ledger writes for an id.
     @inline(__always)
-    func find(_ id: IDWords, fingerprint: UInt64) -> (ordinal: UInt64?, cell: Int) {
-        let found = ids.find(fingerprint) { self.id(at: $0 &+ baseOrdinal) == id }
-        return (found.ordinal.map { $0 &+ baseOrdinal }, found.cell)
+    func slot(_ id: IDWords, _ fingerprint: UInt64, ordinal: UInt64, outcome: UInt8) -> Slot {
+        let mixed = (id.parties &* 0x9E37_79B9_7F4A_7C15 &+ id.dayAndSequence) &* 0xBF58_476D_1CE4_E5B9
+        let tag = mask == .max ? mixed >> 56 : id.dayAndSequence
+        return Slot(fingerprint: fingerprint & mask, word: ordinal | UInt64(outcome) << 48 | tag << 56)
     }
 
-    /// The cell of an id whose last record is known. If that record is from before the start of the replay, it is the
-    /// free cell for the id.
-    func cell(of ordinal: UInt64, fingerprint: UInt64) -> Int {
-        ids.find(fingerprint) { $0 == ordinal &- baseOrdinal }.cell
+    /// The outcome code of a record's final slot; 0 if it wrote none.
+    func finalCode(at ordinal: UInt64) -> UInt8 {
+        guard let outcome = Outcome(rawValue: self[ordinal]), outcome.isKept, outcome != .reserved else { return 0 }
+        return outcome == .unsupported && withoutSlot.contains(ordinal) ? 0 : outcome.rawValue
     }
+
+    /// Σ `Slot.digest` of the replay's final slots below an ordinal; `nil` if the log cannot be read any more.
+    ///
+    /// - Precondition: the ordinal is in `ordinals`, or at their end.
+    func digest(below ordinal: UInt64) -> UInt64? {
+        guard let (index, count) = place(of: ordinal) else { return digest }
+        var sum = digests[Int(index - firstIndex)]
+        for earlier in ordinal - UInt64(count)..<ordinal where finalCode(at: earlier) != 0 {
+            guard let id = id(at: earlier) else { return nil }
+            sum &+= slot(id, fingerprint(of: id), ordinal: earlier, outcome: self[earlier]).digest
+        }
+        return sum
+    }
+
+    /// The last ordinal under a fingerprint that `verify` accepts, and the cell of `ids` for the next one.
+    @inline(__always)
+    func find(_ fingerprint: UInt64, verify: (UInt64) -> Bool) -> (ordinal: UInt64?, cell: Int) {
+        var found = ids.find(fingerprint, verify: verify)
+        if earlierIDs.isEmpty { return found }
+        for table in earlierIDs where found.ordinal == nil {
+            found.ordinal = table.find(fingerprint, verify: verify).ordinal
+        }
+        return found
+    }
+
+    /// The ordinal of the record that decided an id last, and the cell of `ids` for this id.
+    @inline(__always)
+    func find(_ id: IDWords, fingerprint: UInt64) -> (ordinal: UInt64?, cell: Int) {
+        find(fingerprint) { self.id(at: $0) == id }
+    }
+
+    /// The cell of an id whose last record is known. If that record is not in `ids`, it is the free cell for the id.
+    func cell(of ordinal: UInt64, fingerprint: UInt64) -> Int { ids.find(fingerprint) { $0 == ordinal }.cell }
 
     /// Writes the record that decided the id into its cell.
     @inline(__always)
-    func fill(_ cell: Int, fingerprint: UInt64, ordinal: UInt64) {
-        ids.fill(cell, fingerprint: fingerprint, ordinal: ordinal &- baseOrdinal)
+    func fill(_ cell: Int, _ id: IDWords, _ fingerprint: UInt64, ordinal: UInt64, outcome: Outcome) {
+        ids.fill(cell, fingerprint: fingerprint, ordinal: ordinal)
+        if outcome != .reserved { digest &+= slot(id, fingerprint, ordinal: ordinal, outcome: outcome.rawValue).digest }
     }
 
     /// The ordinal of the record that decided an id last; `nil` if it was not decided.

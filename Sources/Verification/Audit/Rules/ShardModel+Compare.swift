@@ -48,7 +48,7 @@ extension ShardModel {
     /// Decodes a ledger's state into another model and returns the first difference; `nil` if there is none.
     ///
     /// It does not compare the daily sums of permissions, because errors there show in outcomes. It does not compare
-    /// the index, because a state contains only its counts.
+    /// the index, because a state contains only its digest.
     func difference(fromState state: UnsafeRawBufferPointer) -> String? {
         if let fault = fault(inState: state) { return fault }
         let findings = Findings()
@@ -67,6 +67,7 @@ extension ShardModel {
         }
         if other.secret != secret { return "its secret is different" }
         compare("the position in the directory") { [$0.directoryCursor, $0.directoryVersion, $0.newestVersion] }
+        compare("the horizon", \.horizon)
         compare("the calendar", \.calendar)
         if other.blocks.rows != blocks.rows { return first ?? "its blocks are different" }
         compare("the open days and the newest one") { $0.openDays.map(\.day) + [$0.newestDay] }

@@ -6,7 +6,8 @@ extension ShardModel {
         let first = outcomes.beginEntry(index, firstOrdinal: head.firstOrdinal, records: head.records)
         guard head.records > 0 else { return }
         let base = payload.baseAddress! + EntryHead.size
-        outcomes.ids.reserve(head.records)
+        var facts = head.facts[...]
+        var nextFact = facts.first?.record ?? -1
         let rule = RecordRule(model: self, firstDay: firstDay)
         var hash = runningHash
         var fingerprints: [UInt64] = []
@@ -17,6 +18,10 @@ extension ShardModel {
             let id = record.id
             let ordinal = first &+ UInt64(slot)
             let fingerprint = fingerprints[slot]
+            if slot == nextFact {
+                check(facts.removeFirst(), of: record, ordinal: ordinal)
+                nextFact = facts.first?.record ?? -1
+            }
             let outcome: Outcome
             var cell = -1
             // Only records with an act can end a reservation.
@@ -27,13 +32,14 @@ extension ShardModel {
                 let day = openDays.firstIndex { $0.day == id.day }
                 if day != nil {
                     let found = outcomes.find(id, fingerprint: fingerprint)
-                    let restored = restored.find(fingerprint)
-                    if let earlier = collisions?[id, fingerprint] ?? found.ordinal ?? restored?.ordinal {
-                        let code = outcomes.ordinals.contains(earlier) ? outcomes[earlier] : restored?.outcome
-                        if code == Outcome.voided.rawValue, rule.isResponse(record) { noteResponse(record, ordinal) }
+                    if let earlier = decision(of: id, fingerprint, replayed: found.ordinal) {
+                        use(earlier, as: .id, id, at: ordinal)
+                        if earlier.outcome == Outcome.voided.rawValue, rule.isResponse(record) {
+                            noteResponse(record, ordinal)
+                        }
                         repeated += 1
                         outcomes.append(0)
-                        hash = Self.mixed(hash, earlier | 255 << 40)
+                        hash = Self.mixed(hash, earlier.ordinal ^ 255 << 40)
                         continue
                     }
                     cell = found.cell
@@ -43,10 +49,12 @@ extension ShardModel {
             if outcome == .accepted { accepted += 1 }
             outcomes.append(outcome.rawValue)
             if cell >= 0, outcome != .notReserved, outcome != .notFailed {
-                outcomes.fill(cell, fingerprint: fingerprint, ordinal: ordinal)
+                outcomes.fill(cell, id, fingerprint, ordinal: ordinal, outcome: outcome)
                 collisions?[id, fingerprint] = ordinal
+            } else if outcome == .unsupported {
+                outcomes.withoutSlot.insert(ordinal)
             }
-            hash = Self.mixed(hash, ordinal | UInt64(outcome.rawValue) << 40 | record.bodyCheck << 48)
+            hash = Self.mixed(hash, ordinal ^ UInt64(outcome.rawValue) << 40 ^ record.bodyCheck << 48)
         }
         runningHash = hash
         records += UInt64(head.records)
@@ -150,7 +158,7 @@ struct RecordRule {
         // Rules 3 and 4
         guard let day else { return id.day <= model.newestDay ? .dayClosed : .dayNotOpen }
         if record.act == .note {
-            if record.isNote { return model.decideNote(record) }
+            if record.isNote { return model.decideNote(record, ordinal) }
             return record.isClaim ? .noted : record.isInquiry ? .notReserved : .voided
         }
         if record.act != .payment { return .notReserved }
@@ -232,13 +240,13 @@ struct RecordRule {
         let sponsor = Int(accounts[debtor].sponsorRow)
         if accounts[debtor].available < money { return .insufficientFunds }
         if sponsor >= 0, accounts[sponsor].available < money { return .insufficientFunds }
-        if let refusal = model.products.refusal(of: record, newestDay: model.newestDay) { return refusal }
+        if let refusal = model.productRefusal(of: record, ordinal) { return refusal }
         if record.authorisedBy == .nobody {
             model.post(record.amount, from: debtor, to: creditor)
         } else if let refusal = model.reserve(record, ordinal: ordinal, day: day, cap: cap?.scope ?? 0) {
             return refusal
         }
-        model.products.taken(record)
+        model.products.taken(record, ordinal)
         if let cap { model.capSums[cap.key, default: 0] += record.amount }
         return record.authorisedBy == .nobody ? .accepted : .reserved
     }

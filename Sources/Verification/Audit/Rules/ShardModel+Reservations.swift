@@ -107,7 +107,7 @@ extension ShardModel {
         reservations[record.id] = nil
         count(reservation, -1)
         let payment = reservation.payment
-        products.ended(payment, as: outcome)
+        products.ended(payment, as: outcome, ordinal)
         if outcome == .accepted {
             // A signing may have no first payment.
             if payment.amount > 0 { post(payment.amount, from: row(payment.id.debtor), to: row(payment.creditor)) }

@@ -59,7 +59,10 @@ extension ShardModel {
         try restoreWindows(&reader)
         try restoreDays(&reader)
         try restoreReservations(&reader)
-        try products.restore(&reader)
+        try products.restore(&reader, reserved: reservations.values.map(\.payment))
+        horizon = try reader.take()
+        _ = try reader.take(12, "a state's digest and memtable size")
+        _ = try reader.take(Int(try reader.take(UInt32.self)) * 8 * openDays.count, "the ceilings")
         try restoreStreams(&reader)
         try reader.end("a state")
     }
@@ -143,11 +146,14 @@ extension ShardModel {
         let open = Int(try reader.take(UInt16.self))
         guard open <= 3 else { throw DecodeError("\(open) days are open") }
         _ = try reader.take(2, "closed days to keep")
+        var days: [UInt16] = []
         for at in 0..<closed + open {
             let day: UInt16 = try reader.take()
+            days.append(day)
             try reader.zero(UInt16.self, "a day's reserved field")
             let sums = Int(try reader.take(UInt32.self))
-            _ = try reader.take(28, "a day")
+            let first: UInt64 = try reader.take(28, "a day").little(8)
+            if first < restored.border { restored.earlyDays[day] = first }
             guard day > 0 else { throw DecodeError("day 0") }
             if at >= closed { openDays.append(Day(day: day, start: start(of: day))) }
             for _ in 0..<sums {
@@ -162,6 +168,8 @@ extension ShardModel {
                 if at >= closed { capSums[CapKey(day: day, permission: permission, debtor: debtor)] = used }
             }
         }
+        guard restored.border > 0 else { return }
+        restored.firstWholeDay = days.filter { restored.earlyDays[$0] == nil }.min().map(Int.init) ?? Int(newestDay) + 1
     }
 
     private func restoreReservations(_ reader: inout ByteReader) throws(DecodeError) {
@@ -177,6 +185,8 @@ extension ShardModel {
                 openDays.contains(where: { $0.day == record.id.day }), cap == 0 || capKey(of: reservation) != nil
             else { throw DecodeError("a reservation that cannot be: \(reservation.payment.id)") }
             hold(reservation)
+            let fingerprint = outcomes.fingerprint(of: record.id)
+            restored.add(outcomes.slot(record.id, fingerprint, ordinal: ordinal, outcome: Outcome.reserved.rawValue))
         }
         for _ in 0..<(try reader.count("authorisers", atMost: Limits.maximumParticipants)) {
             let row = try known(try reader.take(UInt32.self))

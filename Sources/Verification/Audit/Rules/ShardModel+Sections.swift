@@ -23,7 +23,6 @@ extension ShardModel {
         guard secret != .none, day > newestDay, openDays.count < 3 else { return }
         newestDay = day
         openDays.append(Day(day: day, start: start(of: day)))
-        products.dayOpened(day)
     }
 
     func start(of day: UInt16) -> UInt64 { calendar.start(of: BusinessDay(day)).rawValue }

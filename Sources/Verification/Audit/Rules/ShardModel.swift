@@ -4,7 +4,7 @@ import ClearingModel
 /// entry of a clearing shard".
 ///
 /// It applies one record after the other, in log order, in one thread. It shares no code with the ledger of the nodes.
-/// It also has no data that only makes a restart faster: no digests and no partitions.
+/// It forgets no id and no refund, so it needs no memtables, ceilings or runs.
 final class ShardModel {
     struct Account: BitwiseCopyable {
         var id: UInt32
@@ -112,6 +112,9 @@ final class ShardModel {
     var ledgerTime: UInt64 = 0
     var nextOrdinal: UInt64 = 0
     var runningHash: UInt64 = 0
+    var horizon: UInt64 = 0
+    /// The last record that had a fact.
+    var lastFact: (ordinal: UInt64, kind: FactBytes.Kind)?
 
     // Directory
     /// From the first page that had it. No business day opens before.
@@ -209,7 +212,8 @@ final class ShardModel {
         if head.firstOrdinal != nextOrdinal {
             problem("its first ordinal is \(head.firstOrdinal), the records before it end at \(nextOrdinal)")
         }
-        ledgerTime = head.ledgerTime
+        if head.horizon < horizon { problem("its horizon \(head.horizon) is below the one before, \(horizon)") }
+        (ledgerTime, horizon) = (head.ledgerTime, head.horizon)
         if head.timeShift != 0 { shiftTimeouts(by: head.timeShift) }
         if head.windows != windows { enter(head.windows) }
         for (type, body) in head.sections { try applySection(type, body) }
@@ -223,16 +227,15 @@ final class ShardModel {
         mix(directoryCursor)
     }
 
-    /// The outcome code of an id's last decision, also if it was before the replay's start; `nil` if there is none.
-    func outcome(of id: IDWords) -> UInt8? {
-        outcomes.find(id).map { outcomes[$0] } ?? restored.find(outcomes.fingerprint(of: id))?.outcome
-    }
+    /// The outcome code of an id's last decision; `nil` if the replay knows none (see `wouldKnow`).
+    func outcome(of id: IDWords) -> UInt8? { decision(of: id)?.outcome }
 
     /// The first secret is final.
     func learn(_ new: ClusterSecret) {
         guard secret == .none, new != .none else { return }
         secret = new
-        outcomes.key = SipKey(fingerprintsOf: new)
+        outcomes.key = SipKey(.fingerprints, of: new)
+        products.refunds.hash = SipKey(.refunds, of: new)
     }
 
     @inline(__always)

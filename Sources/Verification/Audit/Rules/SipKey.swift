@@ -46,11 +46,13 @@ struct SipKey {
 }
 
 extension SipKey {
-    /// The key for fingerprints, made from the cluster's secret.
-    init(fingerprintsOf secret: ClusterSecret) {
+    enum Purpose: UInt64 { case fingerprints = 1, refunds = 4 }
+
+    /// The key for one purpose, made from the cluster's secret.
+    init(_ purpose: Purpose, of secret: ClusterSecret) {
         let root = SipKey(k0: secret.high, k1: secret.low)
         func word(_ number: UInt64) -> UInt64 {
-            withUnsafeBytes(of: (UInt64(1).littleEndian, number.littleEndian)) { root.hash($0) }
+            withUnsafeBytes(of: (purpose.rawValue.littleEndian, number.littleEndian)) { root.hash($0) }
         }
         self.init(k0: word(0), k1: word(1))
     }

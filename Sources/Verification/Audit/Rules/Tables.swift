@@ -97,15 +97,20 @@ extension TransactionID {
 /// Finds the record that decided an id last. It uses 8 bytes for each id, because tens of millions must fit into
 /// memory.
 ///
-/// A cell contains 32 bits of the id's fingerprint and the record's ordinal. The id itself is compared with the record
-/// in the log. That is necessary only for repeated ids, and for one in a few hundred that has the same 32 bits as
-/// another one.
+/// A cell contains 32 bits of the id's fingerprint and the record's ordinal, counted from `from`. The id itself is
+/// compared with the record in the log. That is necessary only for repeated ids, and for those that have the same 32
+/// bits as another one.
 final class IDTable {
+    /// The most ordinals that one table covers.
+    static let span: UInt64 = 1 << 31
+
+    let from: UInt64
     private var cells: UnsafeMutablePointer<UInt64>
     private var bits: UInt64 = 10
     private var count = 0
 
-    init() {
+    init(from: UInt64) {
+        self.from = from
         cells = .allocate(capacity: 1 << 10)
         cells.initialize(repeating: 0, count: 1 << 10)
     }
@@ -120,9 +125,8 @@ final class IDTable {
         let mask = 1 << Int(bits) &- 1
         var at = Int(high >> (32 &- bits))
         while cells[at] != 0 {
-            if cells[at] >> 32 == high, verify((cells[at] & 0xFFFF_FFFF) &- 1) {
-                return ((cells[at] & 0xFFFF_FFFF) &- 1, at)
-            }
+            let ordinal = from &+ (cells[at] & 0xFFFF_FFFF) &- 1
+            if cells[at] >> 32 == high, verify(ordinal) { return (ordinal, at) }
             at = (at &+ 1) & mask
         }
         return (nil, at)
@@ -140,13 +144,11 @@ final class IDTable {
     /// Writes a record into the cell that `find` returned. It replaces the one that is there.
     @inline(__always)
     func fill(_ cell: Int, fingerprint: UInt64, ordinal: UInt64) {
-        precondition(ordinal < 0xFFFF_FFFF, "the audit holds 2³² − 1 records of a shard at most")
         if cells[cell] == 0 { count &+= 1 }
-        cells[cell] = (fingerprint >> 32) << 32 | (ordinal &+ 1)
+        cells[cell] = (fingerprint >> 32) << 32 | (ordinal &- from &+ 1)
     }
 
     private func grow() {
-        precondition(bits < 32, "the audit holds 2³² − 1 records of a shard at most")
         let old = UnsafeMutableBufferPointer(start: cells, count: 1 << Int(bits))
         bits += 1
         cells = .allocate(capacity: 1 << Int(bits))
