@@ -24,6 +24,16 @@ package enum Terminal {
         write("\u{1b}[H\(lines.joined(separator: "\u{1b}[K\n"))\u{1b}[J\n", to: STDOUT_FILENO)
     }
 
+    /// Shows a bar in place of the one before; `nil` removes it. A file or a pipe gets only the text, as a line.
+    ///
+    /// - Parameter done: from 0 to 1.
+    package static func progress(_ text: String?, done: Double = 0) {
+        guard canRedraw, isatty(STDERR_FILENO) == 1 else { return text.map(note) ?? () }
+        let bar = (0..<30).map { Double($0) < done * 30 ? "█" : "░" }.joined()
+        let line = text.map { "\(bar) \($0)".prefix(size(of: STDERR_FILENO).columns - 1) } ?? ""
+        Array("\r\(line)\u{1b}[K".utf8).withUnsafeBufferPointer { write($0, to: STDERR_FILENO) }
+    }
+
     package static var isTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
 
     /// Whether results go to a terminal that understands escape sequences.

@@ -15,7 +15,8 @@ extension AuditReport {
         sums += [
             ["records", "\(records)"], ["idempotent retries", "\(repeated)"],
             ["imbalance, minor units", "\(imbalance)"],
-            ["checkpoints compared", "\(checkpointsCompared)"], ["nodes read", "\(nodesRead)"],
+            ["checkpoints compared", "\(checkpointsCompared)"], ["runs checked", "\(runsChecked)"],
+            ["nodes read", "\(nodesRead)"],
         ]
         if acknowledged + refused + unknownAccepted + unknownRejected + unknownNeverDecided > 0 {
             sums += [
@@ -44,7 +45,7 @@ extension AuditReport {
         for (title, texts, count) in [
             ("problems", problems, problemCount), ("could not be checked", unchecked, uncheckedCount),
             ("participants refunded more than they were paid", overRefunds, overRefundCount),
-            ("notes", notes, noteCount),
+            ("notes", notes, noteCount), ("left out, and not checked", leftOut, leftOut.count),
         ] where count > 0 {
             text += "\n\(title): \(count)\n" + texts.map { "  \($0)\n" }.joined()
             if count > texts.count { text += "  … and \(count - texts.count) more\n" }

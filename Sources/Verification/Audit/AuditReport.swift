@@ -163,6 +163,12 @@ package struct AuditReport: Codable, Hashable, Sendable {
     package var nodesRead = 0
     /// Number of checkpoints whose running hash was compared with the replay.
     package var checkpointsCompared = 0
+    /// Number of run files that were read, on all nodes.
+    package var runsChecked = 0
+    /// Number of slots and refund rows from before the replay's start that no run could confirm.
+    package var takenAsGiven = 0
+    /// What was not checked because of the audit's scope. The verdict says nothing about it.
+    package var leftOut: [String] = []
 
     package init() {}
 
@@ -171,6 +177,6 @@ package struct AuditReport: Codable, Hashable, Sendable {
         case unknownAccepted, unknownRejected, unknownNeverDecided, notifications, wrongNotifications
         case missingNotifications, problems, problemCount, unchecked, uncheckedCount, overRefunds, overRefundCount
         case notes, noteCount, shards, openWindow, settledWindow, closedWindow, balances, cash, nodesRead
-        case checkpointsCompared
+        case checkpointsCompared, runsChecked, takenAsGiven, leftOut
     }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Audit
+import ClearingModel
 import CommandSupport
 import Experiments
 import Glibc
@@ -30,14 +31,25 @@ struct AuditCommand: AsyncParsableCommand {
         help: "The output of 'suanpan payment subscribe all --from start --json': each payment must be in it once.",
         completion: .file(), transform: readable)
     var notifications: String?
+    @Option(help: "Only this business day, as YYYYMMDD: from the last checkpoint before it until it has closed.")
+    var day: BusinessDay?
+    @Option(help: "Only this clearing shard.") var shard: UInt16?
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         if lost != nil, journal == nil { throw FlagError("--lost goes with --journal: it says what was acknowledged") }
         try OutputFile.requireWritable(lost, flag: "lost")
-        let report = try await location.workspace.audit(journal: journal, notifications: notifications) {
-            Terminal.note($0)
+        if day != nil || shard != nil, journal != nil || notifications != nil {
+            throw FlagError("--journal and --notifications need the whole audit: leave out --day and --shard")
         }
+        if let shard, let count = try? location.workspace.topology().shardCount, !(1...count).contains(Int(shard)) {
+            throw FlagError("--shard \(shard): the clearing shards are 1 to \(count)")
+        }
+        let scope = AuditScope(day: day, shard: shard.map { ShardID($0) })
+        let report = try await location.workspace.audit(journal: journal, notifications: notifications, scope: scope) {
+            Terminal.progress($0, done: $1)
+        }
+        Terminal.progress(nil)
         output.render(report)
         if let lost { try OutputFile.write(report.lost.map { "\($0)\n" }.joined(), to: lost) }
         if report.verdict != .valid { throw ExitCode(report.verdict.exitCode) }

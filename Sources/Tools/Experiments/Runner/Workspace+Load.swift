@@ -82,7 +82,8 @@ extension Workspace {
 
     /// Replays the logs of all nodes, and compares them with the journals of a load and of its subscribers.
     package func audit(
-        journal: String?, notifications: String? = nil, progress: @escaping @Sendable (String) -> Void = { _ in }
+        journal: String?, notifications: String? = nil, scope: AuditScope = AuditScope(),
+        progress: @escaping @Sendable (String, Double) -> Void = { _, _ in }
     ) async throws -> AuditReport {
         let topology = try topology()
         let directories = Dictionary(uniqueKeysWithValues: topology.nodes.map { ($0.id, dataDirectory($0.id)) })
@@ -93,7 +94,7 @@ extension Workspace {
         return try await onThread {
             Auditor.run(
                 topology: topology, directories: directories, journal: journal, notifications: notifications,
-                progress: progress)
+                scope: scope, progress: progress)
         }
     }
 }

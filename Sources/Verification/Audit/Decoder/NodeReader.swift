@@ -42,12 +42,12 @@ final class NodeReader {
     private func note(_ text: String) { findings.note("node \(node): \(text)") }
 
     /// A file of the directory; `nil` if it cannot be opened.
-    private func file(_ name: String) -> DataFile? {
+    func file(_ name: String) -> DataFile? {
         if let memory { return DataFile(name, in: memory) }
         return DataFile("\(directory)/\(name)")
     }
 
-    private func names() -> [String]? { memory.map { $0.names.sorted() } ?? DataFile.names(in: directory) }
+    func names() -> [String]? { memory.map { $0.names.sorted() } ?? DataFile.names(in: directory) }
 
     /// Opens a segment file; `nil` if it was deleted.
     func segment(_ number: UInt64) -> DataFile? { file(Self.name(ofSegment: number)) }

@@ -1,5 +1,16 @@
 import ClearingModel
 
+/// The part of a cluster's history that an audit replays. `nil` = all days, or all shards.
+package struct AuditScope: Sendable {
+    package var day: BusinessDay?
+    package var shard: ShardID?
+
+    package init(day: BusinessDay? = nil, shard: ShardID? = nil) { (self.day, self.shard) = (day, shard) }
+
+    /// The directory belongs to every scope.
+    func includes(_ number: Int) -> Bool { number == 0 || shard.map { Int($0.rawValue) == number } ?? true }
+}
+
 /// Replays the log of every shard with its own decoder and its own model, and compares the results.
 ///
 /// ```
@@ -11,6 +22,7 @@ import ClearingModel
 ///          (group 0)                       │         books: debits = credits + in flight?
 ///                                          ├───────► WindowBook: positions sum to 0? settled as reported?
 ///                                      OutcomeStore ◄─┬─ JournalCheck: every acknowledged decision
+///                                                     ├─ RunCheck: the runs of all nodes
 ///                                                     ├─ NotificationCheck: the notifications
 ///                                                     └─ products: what only all shards together can show
 /// ```
@@ -24,10 +36,10 @@ package enum Auditor {
     ///   - directories: the data directory of each node. The report names missing and unreadable ones.
     ///   - journal: a journal that `suanpan load` has written.
     ///   - notifications: a journal of subscribers. Together they must have received every payment since the first one.
-    ///   - progress: called now and then with a description of the progress.
+    ///   - progress: called now and then with a description of the step, and the part of it that is done.
     package static func run(
         topology: ClusterTopology, directories: [NodeID: String], journal: String? = nil, notifications: String? = nil,
-        progress: (String) -> Void = { _ in }
+        scope: AuditScope = AuditScope(), progress: (String, Double) -> Void = { _, _ in }
     ) -> AuditReport {
         let findings = Findings()
         // Open the journals before the logs are read (see `JournalFile`).
@@ -42,23 +54,40 @@ package enum Auditor {
         var checkpoints: [CheckpointFile] = []
         var firstCut: [UInt64] = []
         for pass in 0..<2 {
-            for reader in readers {
+            for (at, reader) in readers.enumerated() {
                 reader.advance()
-                if pass == 0 { progress("node \(reader.node): read \(reader.bytesRead >> 20) MiB") }
+                let done = Double(at + 1) / Double(readers.count)
+                if pass == 0 { progress("node \(reader.node): read \(reader.bytesRead >> 20) MiB", done) }
             }
             checkpoints = readers.flatMap { $0.checkpoints(noting: pass == 1) }
             for log in logs { log.update(checkpoints: checkpoints) }
             if pass == 0 { firstCut = logs.map(\.through) }
         }
         for reader in readers { reader.noteDamage() }
-        for log in logs { log.compare(hinted: firstCut[log.shard]) }
+        for log in logs where scope.includes(log.shard) { log.compare(hinted: firstCut[log.shard]) }
 
-        let replay = Replay(topology: topology, logs: logs, checkpoints: checkpoints, findings: findings)
+        let replay = Replay(topology: topology, logs: logs, checkpoints: checkpoints, scope: scope, findings: findings)
         replay.run(firstCut: firstCut, progress: progress)
+        var bytes = 0
+        for shard in replay.shards where scope.includes(shard.log.shard) {
+            guard let model = shard.model else { continue }
+            RunCheck(model, findings: findings).run(shard.log.holders, isPartial: scope.day != nil) { size, done in
+                bytes += size
+                guard bytes >> 28 != (bytes - size) >> 28 else { return }
+                progress(
+                    "checked \(bytes >> 20) MiB of runs", (Double(model.shard - 1) + done) / Double(model.shardCount))
+            }
+            if let day = scope.day { describe(day, in: shard, model, findings) }
+        }
+        if let shard = scope.shard {
+            findings.report.leftOut.append(
+                "all shards but shard \(shard): so neither its credits and the sums of windows, nor the payments of "
+                    + "its refunds were compared with them")
+        }
         replay.checkProducts(findings)
         if let journal { JournalCheck(journal: journal, replay: replay, findings: findings).run() }
         if let notifications { NotificationCheck(journal: notifications, replay: replay, findings: findings).run() }
-        sum(replay, findings)
+        sum(replay, scope, findings)
         findings.report.nodesRead = readers.count
         return findings.report
     }
@@ -78,15 +107,28 @@ package enum Auditor {
         }
     }
 
-    private static func sum(_ replay: Replay, _ findings: Findings) {
-        for shard in [replay.directory] + replay.shards {
+    /// Says what the replay of one day has left out.
+    private static func describe(_ day: BusinessDay, in shard: ShardReplay, _ model: ShardModel, _ findings: Findings) {
+        if model.openDays.contains(where: { $0.day == day.rawValue }) {
+            findings.note("\(shard.log.name): day \(day) is still open after entry \(shard.index)")
+        } else if !model.closedDays.contains(day.rawValue) {
+            findings.unchecked("\(shard.log.name): the replayed entries do not have day \(day)")
+        }
+        findings.report.leftOut.append(
+            "\(shard.log.name): all but the entries \(shard.start + 1) to \(shard.index) of \(shard.log.through), and "
+                + "the runs that these do not need")
+    }
+
+    private static func sum(_ replay: Replay, _ scope: AuditScope, _ findings: Findings) {
+        let shards = replay.shards.filter { scope.includes($0.log.shard) }
+        for shard in [replay.directory] + shards {
             findings.report.shards.append(
                 AuditReport.Shard(
                     shard: ShardID(UInt16(shard.log.shard)), replicas: shard.log.holders.count,
                     committed: LogIndex(shard.index), records: shard.model?.records ?? 0,
                     accepted: shard.model?.payments ?? 0, isComplete: shard.isComplete))
         }
-        let models = replay.shards.compactMap(\.model)
+        let models = shards.compactMap(\.model)
         for model in models {
             findings.report.payments += model.payments
             findings.report.records += model.records

@@ -90,7 +90,10 @@ struct JournalCheck {
     /// Finds out what happened to an attempt without a reply. A payment that is still reserved is not accepted.
     private func resolve(_ line: JournalLine) {
         let owner = replay.topology.slots.route(TransactionID(line.id))
-        switch replay.shard(UInt64(owner.rawValue))?.model?.outcome(of: line.id) {
+        let model = replay.shard(UInt64(owner.rawValue))?.model
+        switch model?.outcome(of: line.id) {
+        case nil where model?.wouldKnow(line.id) == false:
+            findings.unchecked("\(name(line)): it has no reply, and may have been decided before the replay's start")
         case nil: findings.report.unknownNeverDecided += 1
         case Outcome.accepted.rawValue?: findings.report.unknownAccepted += 1
         default: findings.report.unknownRejected += 1

@@ -206,6 +206,16 @@ package final class LiveReplay {
         model(shard).difference(fromState: state)
     }
 
+    /// Compares the bytes of a run file with the model, as far as the model has applied its ordinals. Returns the
+    /// difference; `nil` if there is none. Damaged blocks and other files are left out.
+    package func fault(inRun bytes: UnsafeRawBufferPointer, named name: String) -> String? {
+        guard let run = RunName(name), models.indices.contains(run.shard - 1) else { return nil }
+        let size = RunName.blockBytes
+        return models[run.shard - 1].compare(
+            run, bytes: bytes.count, read: { ($0 + 1) * size <= bytes.count ? bytes.slice($0 * size, size) : nil }
+        ).fault
+    }
+
     /// Checks that all debits were credited or are in flight, and that no money at the central bank is missing. Returns
     /// `nil` if that is true.
     package func imbalance() -> String? {

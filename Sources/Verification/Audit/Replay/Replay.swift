@@ -10,7 +10,10 @@ final class Replay {
     let windows: WindowBook
     private let findings: Findings
 
-    init(topology: ClusterTopology, logs: [ShardLog], checkpoints: [CheckpointFile], findings: Findings) {
+    init(
+        topology: ClusterTopology, logs: [ShardLog], checkpoints: [CheckpointFile], scope: AuditScope,
+        findings: Findings
+    ) {
         let streams = StreamBook(shardCount: topology.shardCount)
         let model = DirectoryModel(topology: topology, findings: findings)
         self.topology = topology
@@ -23,7 +26,9 @@ final class Replay {
             let shard = ShardModel(
                 shard: log.shard, topology: topology, directory: model, streams: streams, entries: log,
                 findings: findings)
-            return ShardReplay(log: log, model: shard, directory: model, checkpoints: checkpoints, findings: findings)
+            return ShardReplay(
+                log: log, model: shard, directory: model, checkpoints: checkpoints, findings: findings, day: scope.day,
+                isLeftOut: !scope.includes(log.shard))
         }
     }
 
@@ -33,11 +38,11 @@ final class Replay {
     }
 
     /// - Parameter firstCut: for each shard, the last committed entry when the nodes were read for the first time.
-    func run(firstCut: [UInt64], progress: (String) -> Void) {
+    func run(firstCut: [UInt64], progress: (String, Double) -> Void) {
         // The directory does not depend on the shards. It is replayed first, so that the shards find all its changes.
         directory.target = directory.log.through
         while directory.nextTime(directory.target) != nil { directory.step() }
-        for shard in shards { shard.target = firstCut[shard.log.shard] }
+        for shard in shards { shard.target = min(firstCut[shard.log.shard], shard.latestEnd) }
         var done: UInt64 = 0
         var announced: UInt64 = 1_000_000
         while let shard = earliest() {
@@ -45,7 +50,11 @@ final class Replay {
             shard.step()
             done += (shard.model?.records ?? 0) - before
             if done >= announced {
-                progress("replayed \(done) records")
+                let begun = shards.filter { $0.index > 0 }
+                let (passed, all) = begun.reduce((0.0, 0.0)) {
+                    ($0.0 + Double($1.index - $1.start), $0.1 + Double(max($1.target, $1.index) - $1.start))
+                }
+                progress("replayed \(done) records", passed / all)
                 announced = done + 1_000_000
             }
         }

@@ -1,3 +1,5 @@
+import ClearingModel
+
 /// Replays the committed log of one shard with its model.
 final class ShardReplay {
     let log: ShardLog
@@ -23,25 +25,48 @@ final class ShardReplay {
     private var checkpoints: [CheckpointFile]
     /// The replay starts after this entry.
     private(set) var start: UInt64 = 0
+    /// The replay of one day ends when this day has closed.
+    private let day: BusinessDay?
+    /// The first checkpoint in which that day is closed.
+    private(set) var latestEnd = UInt64.max
 
+    /// - Parameter isLeftOut: the shard is not replayed, and never complete.
     init(
-        log: ShardLog, model: ShardModel?, directory: DirectoryModel, checkpoints: [CheckpointFile], findings: Findings
+        log: ShardLog, model: ShardModel?, directory: DirectoryModel, checkpoints: [CheckpointFile], findings: Findings,
+        day: BusinessDay? = nil, isLeftOut: Bool = false
     ) {
+        self.day = day
         self.log = log
         self.model = model
         self.directory = directory
         self.findings = findings
         self.checkpoints = checkpoints.filter { Int($0.shard) == log.shard && log.counts($0) }
             .sorted { $0.index < $1.index }
-        if log.base > 0 { restore() }
+        isStuck = isLeftOut
+        if isLeftOut { return }
+        let first = max(log.base, lastCheckpointBeforeDay() ?? 0)
+        if first > 0 { restore(from: first) }
+        if let day, let model, model.newestDay >= day.rawValue {
+            findings.unchecked("\(log.name): no checkpoint from before day \(day) is left, so its beginning is unknown")
+        }
     }
 
     // MARK: - Starting from a checkpoint
 
-    /// No node has the first entries any more. So the replay starts from the oldest checkpoint after which no entry is
-    /// missing.
-    private func restore() {
-        for checkpoint in checkpoints where checkpoint.index >= log.base {
+    /// The index of the last checkpoint in which the day has not opened yet.
+    private func lastCheckpointBeforeDay() -> UInt64? {
+        guard let day = day?.rawValue else { return nil }
+        for checkpoint in checkpoints.reversed() {
+            guard let state = checkpoint.section(0)?.withUnsafeBytes({ try? model?.decoded($0) }) else { continue }
+            if state.newestDay < day { return checkpoint.index }
+            if !state.openDays.contains(where: { $0.day == day }) { latestEnd = checkpoint.index }
+        }
+        return nil
+    }
+
+    /// Starts from the oldest usable checkpoint from this entry on.
+    private func restore(from first: UInt64) {
+        for checkpoint in checkpoints where checkpoint.index >= first {
             do throws(DecodeError) {
                 try restore(checkpoint)
             } catch {
@@ -51,16 +76,16 @@ final class ShardReplay {
             }
             (index, start, term) = (checkpoint.index, checkpoint.index, checkpoint.term)
             checkpoints.removeAll { $0.index < checkpoint.index }
+            let why = first == log.base ? "entries up to \(first) are past their retention on every node; " : ""
             findings.note(
-                "\(log.name): entries up to \(log.base) are past their retention on every node; the replay starts from "
-                    + "\(checkpoint.path), whose state after entry \(index) is taken as it is")
+                "\(log.name): \(why)the replay starts from \(checkpoint.path), whose state after entry \(index) is "
+                    + "taken as it is")
             compareCheckpoints(through: index)
             return
         }
         isStuck = true
         findings.unchecked(
-            "\(log.name): no node has the entries 1 to \(log.base) any more, nor a checkpoint to start from: "
-                + "nothing of it was checked")
+            "\(log.name): no checkpoint from entry \(first) on can start the replay: nothing was checked")
     }
 
     private func restore(_ checkpoint: CheckpointFile) throws(DecodeError) {
@@ -118,6 +143,7 @@ final class ShardReplay {
         } catch {
             return bad("\(error)")
         }
+        if let day, model?.closedDays.contains(day.rawValue) == true { target = min(target, index) }
         compareCheckpoints(through: index)
     }
 

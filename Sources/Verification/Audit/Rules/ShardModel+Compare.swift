@@ -45,18 +45,25 @@ extension ShardModel {
         return nil
     }
 
+    /// Another model of this shard, with this state. It has no connection to other models.
+    func decoded(_ state: UnsafeRawBufferPointer) throws(DecodeError) -> ShardModel {
+        let findings = Findings()
+        let other = ShardModel(
+            shard: shard, topology: topology, directory: DirectoryModel(topology: topology, findings: findings),
+            streams: StreamBook(shardCount: shardCount), entries: EntriesInMemory(), findings: findings)
+        try other.restore(state)
+        return other
+    }
+
     /// Decodes a ledger's state into another model and returns the first difference; `nil` if there is none.
     ///
     /// It does not compare the daily sums of permissions, because errors there show in outcomes. It does not compare
     /// the index, because a state contains only its digest.
     func difference(fromState state: UnsafeRawBufferPointer) -> String? {
         if let fault = fault(inState: state) { return fault }
-        let findings = Findings()
-        let other = ShardModel(
-            shard: shard, topology: topology, directory: DirectoryModel(topology: topology, findings: findings),
-            streams: StreamBook(shardCount: shardCount), entries: EntriesInMemory(), findings: findings)
+        let other: ShardModel
         do throws(DecodeError) {
-            try other.restore(state)
+            other = try decoded(state)
         } catch {
             return "it cannot be decoded: \(error)"
         }

@@ -4,7 +4,7 @@ import ClearingModel
 struct RestoredIndex {
     /// The first ordinal of the checkpoint's memtables. Of earlier slots and rows, only facts tell.
     var border: UInt64 = 0
-    /// The days that opened below the border, with their first ordinals.
+    /// The open days that began below the border, with their first ordinals.
     var earlyDays: [UInt16: UInt64] = [:]
     /// The replay knows all ids of this day and of later ones.
     var firstWholeDay = 0

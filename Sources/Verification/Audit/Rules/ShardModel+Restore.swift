@@ -146,14 +146,14 @@ extension ShardModel {
         let open = Int(try reader.take(UInt16.self))
         guard open <= 3 else { throw DecodeError("\(open) days are open") }
         _ = try reader.take(2, "closed days to keep")
-        var days: [UInt16] = []
+        var firstWholeDay = Int(newestDay) + 1
         for at in 0..<closed + open {
             let day: UInt16 = try reader.take()
-            days.append(day)
             try reader.zero(UInt16.self, "a day's reserved field")
             let sums = Int(try reader.take(UInt32.self))
             let first: UInt64 = try reader.take(28, "a day").little(8)
-            if first < restored.border { restored.earlyDays[day] = first }
+            if first >= restored.border { firstWholeDay = min(firstWholeDay, Int(day)) }
+            if first < restored.border, at >= closed { restored.earlyDays[day] = first }
             guard day > 0 else { throw DecodeError("day 0") }
             if at >= closed { openDays.append(Day(day: day, start: start(of: day))) }
             for _ in 0..<sums {
@@ -168,8 +168,7 @@ extension ShardModel {
                 if at >= closed { capSums[CapKey(day: day, permission: permission, debtor: debtor)] = used }
             }
         }
-        guard restored.border > 0 else { return }
-        restored.firstWholeDay = days.filter { restored.earlyDays[$0] == nil }.min().map(Int.init) ?? Int(newestDay) + 1
+        if restored.border > 0 { restored.firstWholeDay = firstWholeDay }
     }
 
     private func restoreReservations(_ reader: inout ByteReader) throws(DecodeError) {
