@@ -71,7 +71,7 @@ extension Engine {
     /// time may become shorter in every loop iteration.
     package var tickInterval: MonotonicTime.Span {
         let isIdle =
-            phase == .running && !batching.isBusy(now) && !subscriptions.hasBacklog
+            phase == .running && !batching.isBusy(now) && !subscriptions.hasBacklog && !runs.isBuilding
             && groups.all.allSatisfy { $0.raft.leader != nil }
         return isIdle ? Limits.idleTickInterval : Limits.tickInterval
     }

@@ -45,6 +45,18 @@ extension Engine {
                     .timeoutsStopped, "timeouts do not run, so money stays reserved",
                     do: isDiskFull ? "free space on node \(me.node)" : "suanpan cluster logs \(me.node)"))
         }
+        if shard.missingRunRecords > 0, wholePeers(of: shard.group).isEmpty {
+            found.append(
+                Blocker(
+                    .runsMissing, "runs are missing or damaged, so some old ids and refunds are unavailable",
+                    do: "start the other nodes of the shard, or restore the files"))
+        }
+        if shard.areRunsBehind {
+            found.append(
+                Blocker(
+                    .runsBehind, "runs wait for the disk, so new payments are refused",
+                    do: "check the speed and the free space of the disk of node \(me.node)"))
+        }
         let network = "check the network between the leaders of the shards"
         let silent = windowWatch.unconfirming(shard, now: now)
         if !silent.isEmpty {
@@ -74,7 +86,6 @@ extension Blocker {
             switch fill.table {
             case .days: (.daysUnsettled, "", "suanpan window cut-off; suanpan settle")
             case .reservations: (.reservationsFull, "payments with authorisation", "find the banks that do not respond")
-            case .refunds: (.refundsFull, "refunds", "give money back with payouts, until old days leave the table")
             case .ordinals: (.ordinalsFull, "all payments", Self.newCluster)
             case .windows: (.windowsFull, "cut-offs", "suanpan settle")
             case .participants: (.participantsFull, "new participants", "plan a new cluster with fewer shards per node")

@@ -1,5 +1,6 @@
 import ClearingModel
 import Ledger
+import LogStore
 import Raft
 import Wire
 
@@ -36,6 +37,7 @@ package struct ResourceInspection: Hashable, Sendable {
     package var recordInquiries = 0
     package var originalReads = 0
     package var reads = 0
+    package var pageReads = 0
     package var groups = 0
 }
 
@@ -86,8 +88,18 @@ extension Engine {
     package func stateHash(of shard: ShardID) -> UInt64? { groups[shard]?.ledger.stateHash }
 
     /// What a shard's index contains for an id, or `nil`.
-    package func indexHit(of id: TransactionID, in shard: ShardID) -> IndexHit? {
-        groups[shard]?.clearing?.ledger.lookup(id)
+    ///
+    /// - Parameter files: gives the contents of this node's runs.
+    package func indexHit(
+        of id: TransactionID, in shard: ShardID, files: (FileName) -> UnsafeRawBufferPointer? = { _ in nil }
+    ) -> IndexHit? {
+        guard let shard = groups[shard]?.clearing else { return nil }
+        return shard.ledger.lookup(id) { shard.runs($0).inspect($1, in: $2, files: files) }
+    }
+
+    /// The runs of a shard that this node believes to be complete and undamaged.
+    package func soundRuns(of shard: ShardID) -> [RunName] {
+        RunKind.allCases.flatMap { runs.set($0, of: shard)?.soundNames ?? [] }
     }
 
     /// Whether a shard has no index for the id's business day, and so cannot tell whether the id was used.
@@ -115,6 +127,7 @@ extension Engine {
             unsyncedBytes: log.unsyncedBytes, recordInquiries: duplicateCheck.inquiries.count,
             originalReads: duplicateCheck.readCount, reads: queries.ids.used, groups: groups.all.count)
         found.pipelineRecords = configuration.pipelineRecords
+        found.pageReads = pageReads.count
         for group in groups.all {
             found.cachedBytes = max(found.cachedBytes, group.raft.cachedBytes)
             found.uncommittedEntries = max(found.uncommittedEntries, group.raft.inspectProposals())

@@ -29,7 +29,7 @@ extension Engine {
         case .snapshotFailed(let shard, let index, let error): snapshotReceiver.unwritten(shard, index, error, in: self)
         case .checkpointDurable(let shard, let index): checkpointDurable(shard, index)
         case .checkpointFailed(let shard, let index, let error): checkpointFailed(shard, index, error)
-        case .checkpointDamaged(let shard, let index): checkpointDamaged(shard, index)
+        case .checkpointDamaged(let shard, let index): emit(.checkpointDamaged, of: shard, ["index": "\(index)"])
         case .damaged(let shard, let from, let through, let file, let offset):
             foundDamage(shard, from: from, through: through, file: file, offset: offset)
         case .holesFilled(let shard): holesFilled(shard)

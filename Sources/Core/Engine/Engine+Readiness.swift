@@ -6,6 +6,10 @@ extension Engine {
         let replicas = groups.all.compactMap { group -> String? in
             let name = "\(group.shard.isDirectory ? "" : "shard ")\(group.shard)"
             if let notVoting = notVoting(group.shard) { return "\(name): \(notVoting.why); do: \(notVoting.advice)" }
+            // If no peer has the runs, waiting would not help.
+            if missingRunRecords(of: group.shard) > 0, !wholePeers(of: group).isEmpty {
+                return "\(name): it is fetching runs; do: wait"
+            }
             if group.catchUp.isLevel(now: now) { return nil }
             return "\(name): \(group.raft.leaderIsLive ? "it is catching up" : "it has no leader yet"); do: wait"
         }

@@ -59,6 +59,14 @@ package final class Engine {
     /// The newest settlement windows that this node has heard of. See `learn`.
     package internal(set) var windows = WindowState.first
 
+    // The runs.
+    let runs: RunStore
+    /// The items that the runs may still sort in this tick, and the applied records for which they got their share.
+    var runWork = (items: 0, appliedRecords: UInt64(0))
+    /// Whether an operation of the runs has completed in this loop iteration.
+    private var hasRunProgress = false
+    var copyBudget = CopyBudget()
+
     // The groups.
     var groups: GroupTable
     /// Shards whose checkpoints are being loaded while the node starts.
@@ -89,6 +97,8 @@ package final class Engine {
     let snapshotSender = SnapshotSender()
     let snapshotReceiver = SnapshotReceiver()
     let backfill = Backfill()
+    let runCopier = RunCopier()
+    let pageReads = PageReads()
     let windowWatch = WindowWatch()
     let housekeeping: Housekeeping
 
@@ -126,6 +136,9 @@ package final class Engine {
         log = NodeLog(
             cluster: topology.cluster, me: configuration.replica, shards: configuration.shards,
             options: configuration.logOptions)
+        runs = RunStore(
+            cluster: topology.cluster, shards: configuration.shards.filter { !$0.isDirectory },
+            runRecords: configuration.ledgerOptions.runRecords, options: configuration.runOptions)
     }
 
     package var isRunning: Bool { phase == .running }
@@ -141,7 +154,12 @@ package final class Engine {
         // After an internal error, the process ends at the end of this loop iteration. Until then the engine does
         // nothing more.
         guard phase != .failed else { return }
-        log.complete(completion, ops: &effects.disk, events: &logEvents.waiting)
+        if runs.complete(completion) {
+            runCopier.goOn(in: self)
+            hasRunProgress = true
+        } else {
+            log.complete(completion, ops: &effects.disk, events: &logEvents.waiting)
+        }
         drainLogEvents()
     }
 
@@ -181,6 +199,7 @@ package final class Engine {
         directory?.keepLogFresh(in: self)
         let newest = newestDirectory
         for shard in groups.clearing { shard.tick(now: now, wall: self.wall, newest: newest, in: self) }
+        tickRuns()
         subscriptions.tick(in: self)
         closeIdleLog()
         housekeeping.runIfDue(in: self)
@@ -215,6 +234,8 @@ package final class Engine {
         drainLogEvents()
         snapshotReceiver.finish(in: self)
         writeCheckpoints()
+        if hasRunProgress { stepRuns() }
+        hasRunProgress = false
         flushPeers()
         // Payments wait for other nodes, so subscribers come after them.
         subscriptions.sendNotifications(in: self)
@@ -246,6 +267,7 @@ package final class Engine {
 
     /// Returns the effects that were collected since the last call.
     package func takeEffects() -> EngineEffects {
+        runs.drain(to: &effects.disk)
         var taken = EngineEffects()
         swap(&taken, &effects)
         return taken

@@ -15,6 +15,10 @@ package struct EngineConfiguration: Sendable {
     package var logOptions: NodeLog.Options
     /// How long days are retained, and how often checkpoints are taken. Must be the same on all nodes of a cluster.
     package var ledgerOptions: LedgerOptions
+    package var runOptions = RunStore.Options()
+    package var horizonDelay = Limits.horizonDelay
+    /// See `NodeFaults.discardsLog`.
+    package var discardsLog = false
     /// The maximum number of records in an entry. A single request may exceed it. Tests use a small value, so that
     /// entries must wait for the pipeline.
     package var entryRecords = Limits.maximumRecords
@@ -26,7 +30,7 @@ package struct EngineConfiguration: Sendable {
     /// Number of snapshot bytes in one frame.
     package var snapshotChunkBytes = 512 << 10
     /// The maximum size of old entries in one reply to a peer. The first entry may exceed it.
-    package var repairReplyBytes = 512 << 10
+    package var repairReplyBytes = 1 << 20
     /// While this many bytes wait for a subscriber, it gets nothing more. Tests use small values.
     package var feedWindowBytes = Limits.feedWindowBytes
     /// Number of old records that the node scans for subscribers in a tick. Tests use small values.

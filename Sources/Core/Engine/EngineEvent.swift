@@ -69,7 +69,11 @@ package struct EngineEvent: Sendable {
         case checkpoint = "checkpoint_started"
         case checkpointNotWritten = "checkpoint_failed"
         case checkpointDamaged = "checkpoint_damaged"
+        case runNotWritten = "run_failed"
+        case idDecidedTwice = "id_decided_twice"
         // Damage and its repair
+        case runDamaged = "run_damaged"
+        case runRepaired = "run_repaired"
         case damagedRecords = "records_damaged"
         case damageRepaired = "damage_repaired"
         case damageSkipped = "damage_skipped"
@@ -141,6 +145,10 @@ package struct EngineEvent: Sendable {
             case .checkpoint: (.info, "checkpoint started")
             case .checkpointNotWritten: (.error, "checkpoint not written")
             case .checkpointDamaged: (.error, "checkpoint damaged; an earlier one is used")
+            case .runNotWritten: (.error, "run not written")
+            case .idDecidedTwice: (.error, "two records of one id are decided")
+            case .runDamaged: (.error, "run damaged; it is repaired from a peer")
+            case .runRepaired: (.info, "run complete")
             case .damagedRecords: (.error, "log records damaged")
             case .damageRepaired: (.notice, "damage repaired")
             case .damageSkipped: (.warning, "damage skipped; the log continues after a checkpoint")
@@ -166,6 +174,7 @@ package struct EngineEvent: Sendable {
             case .leader: \.elections
             case .checkpoint: \.checkpoints
             case .damagedRecords, .checkpointDamaged: \.damagedRecords
+            case .runDamaged: \.damagedRuns
             case .stateLost: \.statesLost
             case .snapshotInstalled: \.snapshotsSent
             case .snapshotApplied: \.snapshotsInstalled
@@ -182,6 +191,9 @@ package struct EngineEvent: Sendable {
             case .replicaCameBackEmpty: .cameBackEmpty
             case .damagedRecords: .damageFound
             case .damageRepaired: .entriesRepaired
+            case .runDamaged: .runDamaged
+            case .runRepaired: .runFetched
+            case .runNotWritten: .runNotWritten
             case .stateRestored: .stateRestored
             case .snapshotApplied: .snapshotInstalled
             default: nil

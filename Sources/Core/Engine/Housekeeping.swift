@@ -31,6 +31,10 @@ final class Housekeeping {
         for group in engine.groups.all { engine.continueReplacement(of: group) }
         engine.watchClientReach()
         if engine.isDiskFull || engine.clientReach.isUnreached { transferAllLeaderships(in: engine) }
+        for shard in engine.groups.clearing where shard.isReady && shard.missingRunRecords > 0 {
+            transferLeadership(of: shard.group, among: engine.wholePeers(of: shard.group), in: engine)
+        }
+        engine.runCopier.watch(in: engine)
         engine.repairHoles()
         engine.requestStates()
         engine.watchDisputes()
@@ -52,18 +56,27 @@ final class Housekeeping {
     /// Transfers the leadership of every group that this node leads to a replica that is up to date and may lead. If
     /// there is no such replica, this node continues to lead.
     func transferAllLeaderships(in engine: Engine) {
-        // Clients certainly reach a node that keeps sending them here.
-        func rank(_ follower: FollowerStatus) -> (Int, LogIndex) {
-            (engine.peer(follower.replica.node)?.notice?.redirected.isEmpty == false ? 1 : 0, follower.match)
-        }
         for group in engine.groups.all where group.isLeader {
-            let fit = group.raft.followerStatus.filter {
-                $0.isVoter && $0.state == .replicate && engine.peer($0.replica.node)?.mayLead == true
-                    && engine.now - $0.lastHeard < Limits.electionTimeoutMinimum
-            }
-            guard let target = fit.max(by: { rank($0) < rank($1) })?.replica else { continue }
-            engine.raft(of: group) { $0.transferLeadership(to: target, now: engine.now, &$1) }
+            transferLeadership(of: group, among: group.memberNodes, in: engine)
         }
+    }
+
+    private func transferLeadership(of group: Group, among nodes: [NodeID], in engine: Engine) {
+        // Clients certainly reach a node that keeps sending them here.
+        func rank(_ follower: FollowerStatus) -> (Int, Int, LogIndex) {
+            let peer = engine.peer(follower.replica.node)
+            return (
+                peer?.notice?.redirected.isEmpty == false ? 1 : 0, peer?.isWhole(group.shard) == true ? 1 : 0,
+                follower.match
+            )
+        }
+        let fit = group.raft.followerStatus.filter {
+            nodes.contains($0.replica.node) && $0.isVoter && $0.state == .replicate
+                && engine.peer($0.replica.node)?.mayLead == true
+                && engine.now - $0.lastHeard < Limits.electionTimeoutMinimum
+        }
+        guard let target = fit.max(by: { rank($0) < rank($1) })?.replica else { return }
+        engine.raft(of: group) { $0.transferLeadership(to: target, now: engine.now, &$1) }
     }
 
     /// Reports once why groups on new disks do not bootstrap. Either no leader has accepted this replica, or other
@@ -140,7 +153,8 @@ final class Housekeeping {
     private func returnPreferredLeaders(in engine: Engine) {
         for group in engine.groups.all where group.isLeader && group.placement.preferredLeader != engine.me.node {
             guard engine.now - group.lastPreferredTry >= group.preferredBackOff,
-                let target = group.raft.wantsPreferredTransfer, let peer = engine.peer(target.node), peer.mayLead
+                let target = group.raft.wantsPreferredTransfer, let peer = engine.peer(target.node), peer.mayLead,
+                peer.isWhole(group.shard)
             else { continue }
             // A shard that clients use does not go to a node that none of them has found yet.
             if peer.notice?.isUntried == true, engine.clientReach.isInUse { continue }

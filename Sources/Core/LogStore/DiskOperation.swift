@@ -20,6 +20,8 @@ package struct DiskOperation: Sendable {
         /// The background thread, for checkpoints, the next segment and removals. These operations take long, and
         /// nobody waits for them.
         case background
+        /// The thread that writes, merges and scrubs runs. A large merge must not delay the next segment.
+        case runs
     }
 
     package enum Kind: Sendable {

@@ -1,4 +1,5 @@
 import ClearingModel
+import Ledger
 
 /// The name of a file in the log's directory.
 package enum FileName: Hashable, Sendable, CustomStringConvertible {
@@ -14,6 +15,9 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
     case checkpointTemporary(ShardID)
     /// A snapshot that a peer is sending.
     case snapshotIncoming(ShardID, LogIndex)
+    /// A sorted part of the index, and the file that becomes one when it is complete.
+    case run(RunName)
+    case runTemporary(RunName)
 
     /// Whether the file is a segment or the spare segment. These files are always written in whole blocks.
     package var isSegment: Bool {
@@ -34,19 +38,31 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
         case .checkpointTemporary(let shard): "checkpoint-\(Self.padded(UInt64(shard.rawValue), 5)).new"
         case .snapshotIncoming(let shard, let index):
             "incoming-\(Self.padded(UInt64(shard.rawValue), 5))-\(Self.padded(index.rawValue, 20)).part"
+        case .run(let name): Self.stem(name) + ".run"
+        case .runTemporary(let name): Self.stem(name) + ".new"
         }
+    }
+
+    private static func stem(_ run: RunName) -> String {
+        "\(run.kind == .ids ? "ids" : "refunds")-\(padded(UInt64(run.shard.rawValue), 5))-"
+            + "\(padded(run.from.rawValue, 15))-\(padded(run.to.rawValue, 15))-\(padded(run.digest, 20))"
     }
 
     /// Reads a name in the form of `description`. Returns `nil` for any other name.
     package init?(_ text: String) {
-        // A name has at most two numbers. Of all names with these numbers, look for the one that has this text.
+        // A name has at most four numbers. Of all names with these numbers, look for the one that has this text.
         let numbers: [UInt64] = text.split { $0 == "-" || $0 == "." }.compactMap { UInt64($0) } + [0, 0]
         let shard = ShardID(UInt16(truncatingIfNeeded: numbers[0]))
         let index = LogIndex(numbers[1])
-        let names: [FileName] = [
+        var names: [FileName] = [
             .identity, .identityTemporary, .segment(numbers[0]), .spareSegment, .checkpoint(shard, index),
             .checkpointTemporary(shard), .snapshotIncoming(shard, index),
         ]
+        if numbers.count == 6, numbers[1] < numbers[2], numbers[2] <= Ordinal.count {
+            let kind: RunKind = text.hasPrefix("ids") ? .ids : .refunds
+            let run = RunName(kind, shard, Ordinal(numbers[1])..<Ordinal(numbers[2]), digest: numbers[3])
+            names = [.run(run), .runTemporary(run)]
+        }
         guard let found = names.first(where: { $0.description == text }) else { return nil }
         self = found
     }

@@ -42,8 +42,8 @@ package struct CheckpointInfo: Hashable, Sendable {
     package var index: LogIndex
     package var term: Term
     package var membership: Membership
-    /// The earlier checkpoint that this checkpoint continues. `nil` if this checkpoint needs no earlier one.
-    package var previous: LogIndex?
+    /// Whether a peer has sent it. A replica writes its own checkpoints only after its log has their entries.
+    package var isSnapshot: Bool
 
     var file: FileName { .checkpoint(shard, index) }
 }
@@ -51,10 +51,10 @@ package struct CheckpointInfo: Hashable, Sendable {
 /// A checkpoint with everything that is needed to restore it.
 package struct LoadedCheckpoint: Sendable {
     package var info: CheckpointInfo
-    /// The whole state, without the index of payments: section 0 of the newest checkpoint.
+    /// Section 0, the state.
     package var state: Slab
-    /// The index of payments, in parts: section 1 of every checkpoint in the chain, oldest first.
-    package var deltas: [Slab]
+    /// Section 1, the memtables. Empty for the directory.
+    package var index: Slab
 }
 
 /// What recovery found about one shard.
@@ -131,7 +131,7 @@ package enum LogEvent: Sendable {
     case checkpointFailed(ShardID, LogIndex, DiskError)
     /// The newest undamaged checkpoint, or `nil` if there is none.
     case checkpointLoaded(ShardID, LoadedCheckpoint?)
-    /// The newest checkpoint with undamaged headers, or `nil` if there is none. Its files stay until `closeCheckpoint`.
+    /// The newest checkpoint with an undamaged header, or `nil` if there is none. Its file stays until `closeCheckpoint`.
     case checkpointOpened(ShardID, OpenCheckpoint?)
     /// A piece of the open checkpoint, or `nil` if the piece cannot be read.
     case checkpointPiece(token: UInt64, Slab?)

@@ -51,6 +51,8 @@ extension ClearingNode {
             status.shards[index].notVoting = engine.notVoting(shard)
             status.shards[index].windows = engine.windowStatus(of: shard)
             status.shards[index].failoverMs = engine.failoverTime(of: shard)?.milliseconds
+            let missing = engine.missingRunRecords(of: shard)
+            if missing > 0 { status.shards[index].missingRunRecords = missing }
             let blockers = engine.blockers(of: shard)
             if !blockers.isEmpty { status.shards[index].blockers = blockers }
         }

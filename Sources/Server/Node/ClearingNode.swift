@@ -78,13 +78,14 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         self.log = log
         self.diskGate = diskGate
         // The engine compares later times with its first one. So a wrong clock must be wrong from the beginning.
-        if let faults = try? configuration.faults() { clock.wallOffset = faults.clockMicroseconds }
+        let faults = try? configuration.faults()
+        if let faults { clock.wallOffset = faults.clockMicroseconds }
         var generator = SystemRandomNumberGenerator()
-        engine = Engine(
-            configuration: EngineConfiguration(
-                replica: configuration.replica, topology: configuration.topology, seed: generator.next(),
-                secret: ClusterSecret(using: &generator)),
-            now: clock.monotonic, wall: clock.wall)
+        var settings = EngineConfiguration(
+            replica: configuration.replica, topology: configuration.topology, seed: generator.next(),
+            secret: ClusterSecret(using: &generator))
+        settings.discardsLog = faults?.discardsLog ?? false
+        engine = Engine(configuration: settings, now: clock.monotonic, wall: clock.wall)
     }
 
     // MARK: Loop iterations

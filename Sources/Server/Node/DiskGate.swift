@@ -53,7 +53,7 @@ package final class DiskGate: Sendable {
     private let hasFaults = Atomic<Bool>(false)
     /// Each disk thread sleeps at its own mailbox. Every change of the faults wakes all of them.
     private let changes: [DiskOperation.Lane: Mailbox<Void>] = [
-        .write: Mailbox(), .read: Mailbox(), .background: Mailbox(),
+        .write: Mailbox(), .read: Mailbox(), .background: Mailbox(), .runs: Mailbox(),
     ]
     private let delayed = Atomic<UInt64>(0)
     private let failed = Atomic<UInt64>(0)

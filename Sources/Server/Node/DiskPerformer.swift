@@ -72,7 +72,7 @@ struct DiskPerformer: ~Copyable {
         case .sync(let name):
             let file = try files.descriptor(name)
             try check(suanpan_sync_data(file), "fdatasync of", name)
-            // Drop checkpoints from the page cache: nodes read them only at a start or to send a snapshot.
+            // Drop checkpoints and runs from the page cache: nodes seldom read them.
             if !name.isSegment { posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED) }
         case .read(let name, let offset, let count): return .bytes(try read(name, offset, count))
         case .remove(let name):
@@ -124,7 +124,7 @@ struct DiskPerformer: ~Copyable {
         let code = withExtendedLifetime(slabs) { suanpan_write_all(file, &vectors, Int32(vectors.count), offset) }
         try check(code, "write at \(offset) of", name)
         // A checkpoint often has 16 MB. If the system wrote all of it at once, the log would wait for up to 0.1 s.
-        guard lane == .background else { return }
+        guard lane == .background || lane == .runs else { return }
         try check(suanpan_write_back(file, offset, UInt64(count)), "write at \(offset) of", name)
     }
 

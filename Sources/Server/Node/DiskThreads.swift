@@ -22,7 +22,7 @@ package struct DiskBatch: Sendable {
 /// One thread for each lane. It performs the disk operations of its lane in order, and returns the results in batches.
 ///
 /// ```
-///  event loop ── submit([operations]) ──▶ one lock, one wake-up per lane and batch ──▶ log, read, background thread
+///  event loop ── submit([operations]) ──▶ one lock, one wake-up per lane and batch ──▶ the thread of each lane
 ///  event loop ◀── deliver(DiskBatch) ◀── after every sync, and when the lane has nothing more to do
 /// ```
 /// If a write or sync of the log fails, all later operations of that lane fail with the same error. Otherwise entries
@@ -36,6 +36,7 @@ package final class DiskThreads: Sendable {
 
     private let lanes: [(name: String, lane: DiskOperation.Lane, jobs: Mailbox<Job>)] = [
         ("log", .write, Mailbox()), ("read", .read, Mailbox()), ("background", .background, Mailbox()),
+        ("runs", .runs, Mailbox()),
     ]
     private let gate: DiskGate?
     private let threads: [PosixThread]

@@ -1,6 +1,7 @@
 import ClearingModel
 import DequeModule
 import Ledger
+import LogStore
 import Raft
 import Wire
 
@@ -8,6 +9,11 @@ import Wire
 final class ClearingShard {
     unowned let group: Group
     private(set) var ledger: ShardLedger
+    let idRuns: RunSet
+    let refundRuns: RunSet
+    var horizons = Horizons()
+    /// Whether so many runs wait for the disk that the leader takes no new payments. Responses are never held up.
+    var areRunsBehind = false
     // What the leader keeps only in memory. A new leader starts with fresh values.
     var open = OpenEntry()
     /// Entries that are sealed and wait for room in the pipeline, oldest first.
@@ -63,9 +69,10 @@ final class ClearingShard {
         var timeShift: Int64
     }
 
-    init(of group: Group, ledger: ShardLedger) {
+    init(of group: Group, ledger: ShardLedger, runs: RunStore) {
         self.group = group
         self.ledger = ledger
+        (idRuns, refundRuns) = (runs.set(.ids, of: ledger.shard)!, runs.set(.refunds, of: ledger.shard)!)
         outgoing = Array(repeating: OutgoingStream(), count: ledger.shardCount + 1)
         incoming = Array(repeating: IncomingStream(), count: ledger.shardCount + 1)
         decisions.reserveCapacity(Limits.maximumRecords)
@@ -137,7 +144,7 @@ final class ClearingShard {
         forgetStaged()
     }
 
-    private func dequeue(_ request: PendingRequest) {
+    func dequeue(_ request: PendingRequest) {
         if let account = request.account { queue.add(-request.count, to: account) }
     }
 
@@ -148,7 +155,7 @@ final class ClearingShard {
         mayOweCredits = true
         sequence = EntrySequence(
             ledgerTime: sequence.ledgerTime, nextOrdinal: ledger.nextOrdinal + queuedRecords,
-            windows: proposed.last?.entry.windows ?? ledger.windowState)
+            windows: proposed.last?.entry.windows ?? ledger.windowState, horizon: sequence.horizon)
         waitingUpdate = nil
         waitingMarkers = []
         directoryPull = nil

@@ -6,9 +6,8 @@ import LogStore
 /// ```
 ///  apply ──due──▶ encode ──▶ wait until the own log is durable up to here ──▶ write ──▶ durable ──▶ delete segments
 /// ```
-/// A checkpoint covers only entries that are durable in this replica's own log. So if recovery finds a checkpoint
-/// beyond the end of the log, this checkpoint is an installed snapshot. The log has not lost entries that the replica
-/// acknowledged.
+/// A checkpoint covers only entries that are durable in this replica's own log. So if recovery finds one beyond
+/// the end of the log that is no snapshot, the log has lost entries.
 extension Engine {
     /// Takes a checkpoint of the applied state, unless another checkpoint is in progress.
     func takeCheckpoint(_ group: Group) {
@@ -16,11 +15,8 @@ extension Engine {
         guard !group.isCheckpointing, group.waitingCheckpoint == nil, group.applied > infos.first?.index ?? .zero,
             !group.lacksState
         else { return }
-        let isFull =
-            group.shard.isDirectory || group.nextIsFull || isChainSpent(infos, neededFrom: group.neededFrom)
-        let content = group.ledger.encodeCheckpoint(isFull: isFull)
-        group.waitingCheckpoint = (group.head, content, isFull)
-        group.nextIsFull = false
+        let content = group.ledger.encodeCheckpoint()
+        group.waitingCheckpoint = (group.head, content)
         group.checkpointSegment = log.lastAddress.segment
         let hash = group.ledger.hashKey.hash(content.state)
         let state = StateHash(shard: group.shard, index: group.applied, hash: hash)
@@ -29,35 +25,21 @@ extension Engine {
         compareStates(of: group.shard, at: group.applied)
         emit(
             .checkpoint, of: group.shard,
-            ["index": "\(group.applied)", "hash": String(state.hash, radix: 16), "standalone": "\(isFull)"])
-    }
-
-    /// Whether the next checkpoint must contain the whole index, instead of continuing the newest checkpoint's chain.
-    /// True if the chain is broken. Also true if the chain has at least 8 checkpoints, and half of them cover only days
-    /// that are no longer retained.
-    private func isChainSpent(_ infos: [CheckpointInfo], neededFrom: LogIndex) -> Bool {
-        guard var info = infos.first else { return true }
-        var (length, spent) = (1, 0)
-        while let previous = info.previous {
-            guard let next = infos.first(where: { $0.index == previous }) else { return true }
-            info = next
-            length += 1
-            if info.index < neededFrom { spent += 1 }
-        }
-        return length >= 8 && spent * 2 >= length
+            ["index": "\(group.applied)", "hash": String(state.hash, radix: 16)])
     }
 
     /// Writes the waiting checkpoints to disk, as soon as their entries are durable in the own log.
     func writeCheckpoints() {
         for group in groups.all {
-            guard let (head, content, isFull) = group.waitingCheckpoint, !group.isCheckpointing,
+            guard let (head, content) = group.waitingCheckpoint, !group.isCheckpointing,
                 group.raft.durableIndex >= head.index
             else { continue }
             group.waitingCheckpoint = nil
             group.isCheckpointing = true
+            log.keepCheckpoints(of: group.shard, before: dayOpenings(of: group))
             log.writeCheckpoint(
                 shard: group.shard, index: head.index, term: head.term, membership: head.membership,
-                content: content, isFull: isFull, ops: &effects.disk)
+                content: content, ops: &effects.disk)
         }
     }
 
@@ -71,24 +53,8 @@ extension Engine {
     func checkpointFailed(_ shard: ShardID, _ index: LogIndex, _ error: DiskError) {
         guard let group = groups[shard] else { return }
         group.isCheckpointing = false
-        // The lost file contained the newest changes of the index. So the next checkpoint must contain the whole index.
-        group.nextIsFull = true
         snapshotReceiver.checkpointFailed(group, index, in: self)
         emit(.checkpointNotWritten, of: shard, ["index": "\(index)", "error": "\(error)"])
-    }
-
-    /// A checkpoint is damaged and no longer used, so the next checkpoint cannot continue its chain.
-    ///
-    /// A checkpoint that is being written right now still continues this chain. It will be ignored, like every
-    /// checkpoint with a broken chain. During the start there is no group yet, and nothing needs to change: the group
-    /// will continue the chain of the checkpoint that was loaded.
-    func checkpointDamaged(_ shard: ShardID, _ index: LogIndex) {
-        emit(.checkpointDamaged, of: shard, ["index": "\(index)"])
-        guard let group = groups[shard] else { return }
-        group.nextIsFull = true
-        // The waiting checkpoint contains only the index changes since the damaged one. It would now be written as the
-        // continuation of an earlier checkpoint, and these changes do not fit there.
-        if group.waitingCheckpoint?.isFull == false { group.waitingCheckpoint = nil }
     }
 
     // MARK: Expiry
@@ -106,10 +72,21 @@ extension Engine {
         log.expire(retained: retained, ops: &effects.disk, events: &logEvents.waiting)
     }
 
+    /// The entries that opened the kept days. The log stays from the first one on, because somebody may query its
+    /// payments. The last checkpoint before each of them stays too, with the entries after it: an audit starts there.
+    func dayOpenings(of group: Group) -> [LogIndex] {
+        configuration.discardsLog ? [] : group.clearing?.ledger.dayOpenings ?? []
+    }
+
+    /// The entries that the kept days need, and that this node's log lacks.
+    func missingEntries(of shard: ClearingShard) -> [IndexRange] {
+        dayOpenings(of: shard.group).min().map { log.missing(of: shard.shard, from: $0) } ?? []
+    }
+
     /// The first entry of a group that must stay in the log. Three things need entries: the retained days, the
     /// followers that receive entries, and a follower that is receiving a snapshot.
     private func firstNeeded(_ group: Group) -> LogIndex {
-        var from = group.neededFrom
+        var from = log.keepCheckpoints(of: group.shard, before: dayOpenings(of: group)) ?? group.applied.next
         if let index = snapshotSender.index(of: group.shard) { from = min(from, index.next) }
         for follower in group.raft.followerStatus
         where follower.state == .replicate && now - follower.lastHeard < Self.followerTimeout {

@@ -3,11 +3,18 @@ import Ledger
 import LogStore
 import Raft
 
-/// Makes running replicas from a recovered log. Each shard loads its newest complete checkpoint, and then gets its Raft
+/// Makes running replicas from a recovered log. Each shard loads its newest intact checkpoint, and then gets its Raft
 /// replica. The entries between the checkpoint and the commit index are applied later, when the commit index is known
 /// again.
 extension Engine {
     func recovered(_ shards: [RecoveredShard]) {
+        runs.open { [unowned self] error in
+            guard let error else { return loadCheckpoints(shards) }
+            fail("\(RecoveryError.disk(error, doing: "listing the runs"))")
+        }
+    }
+
+    private func loadCheckpoints(_ shards: [RecoveredShard]) {
         recovering = shards
         for shard in shards where !shard.checkpoints.isEmpty {
             log.loadCheckpoint(shard: shard.shard, ops: &effects.disk, events: &logEvents.waiting)
@@ -60,10 +67,12 @@ extension Engine {
         do {
             let ledger = try restore(shard, from: checkpoint)
             let group = Group(
-                placement: placement, raft: raft, head: head, ledger: ledger, savedFence: recovered.raft.fence)
+                placement: placement, raft: raft, head: head, ledger: ledger, savedFence: recovered.raft.fence,
+                runs: runs)
             saveFence(of: group)
             group.checkpointSegment = log.lastAddress.segment
             groups.add(group)
+            if let shard = group.clearing { updateRuns(of: shard) }
             learn(group.ledger.windowState)
         } catch {
             fail(configuration: true, "shard \(shard): the checkpoint at \(applied) cannot be restored: \(error)")
@@ -88,10 +97,12 @@ extension Engine {
                     cluster: topology.cluster, calendar: topology.calendar,
                     maximumParticipants: topology.maximumParticipants, options: options))
         case (false, let checkpoint?):
-            return .clearing(
-                try ShardLedger(
-                    restoring: checkpoint.state, deltas: checkpoint.deltas, shard: shard, cluster: topology.cluster,
-                    slots: topology.slots, shardCount: topology.shardCount, options: options))
+            var restore = try ShardRestore(
+                state: checkpoint.state, shard: shard, cluster: topology.cluster, slots: topology.slots,
+                shardCount: topology.shardCount, options: options)
+            try restore.add(checkpoint.index.bytes)
+            withExtendedLifetime(checkpoint) {}
+            return .clearing(try restore.finish())
         case (false, nil):
             return .clearing(
                 ShardLedger(

@@ -21,34 +21,78 @@ extension Engine {
             return refuse(reply, shard: submit.shard, refused.code, record: refused.record, message: refused.message)
         }
         if refusesForDate(reply, group) { return }
-        guard shard.open.records + submit.count <= shard.sequence.recordRoom else {
-            return refuse(
-                reply, shard: submit.shard, .notSupported,
-                message: "shard \(submit.shard) has numbered the \(Ordinal.count) records that it can, and decides "
-                    + "no more: continue in a new cluster with more shards; queries still work")
-        }
         let account = connection.account
         guard shard.queue.hasRoom(for: submit.count, of: account),
             connection.pendingRequests < Limits.connectionWindowRequests,
-            connection.pendingBytes + bytes <= Limits.connectionWindowBytes, duplicateCheck.hasRoom(for: account)
+            connection.pendingBytes + bytes <= Limits.connectionWindowBytes, duplicateCheck.hasRoom(for: account),
+            !shard.areRunsBehind || (0..<submit.count).contains(where: { submit[$0].act?.isEnd == true })
         else { return refuse(reply, shard: submit.shard, .overloaded) }
-        if !shard.open.hasRoom(records: submit.count, atMost: configuration.entryRecords) {
+        shard.queue.add(submit.count, to: account)
+        connection.pendingRequests += 1
+        connection.pendingBytes += bytes
+        let request = PendingRequest(reply: reply, count: submit.count, bytes: bytes, account: account)
+        admit(request, submit.records, RunSearch(shard))
+    }
+
+    /// Looks the records up, and puts them into the open entry together with their facts. If that needs the disk, the
+    /// request waits, and later requests pass it. Then it comes here again.
+    private func admit(_ request: PendingRequest, _ records: UnsafeRawBufferPointer, _ search: RunSearch) {
+        var search = search
+        let shard = search.shard
+        guard shard.open.records + request.count <= shard.sequence.recordRoom else {
+            return refuse(
+                request, of: shard, .notSupported,
+                "shard \(shard.shard) has numbered the \(Ordinal.count) records that it can, and decides "
+                    + "no more: continue in a new cluster with more shards; queries still work")
+        }
+        if !shard.open.hasRoom(records: request.count, atMost: configuration.entryRecords) {
             // Closing an entry stamps it with the time. A stamp from a wrong clock would make all later stamps wrong
             // too.
-            guard group.mayStamp(in: self) else {
-                return refuse(reply, shard: submit.shard, .overloaded)
-            }
+            guard shard.group.mayStamp(in: self) else { return refuse(request, of: shard, .overloaded) }
             shard.addWaitingSections(in: self)
             shard.close(in: self)
         }
-        let request = PendingRequest(reply: reply, count: submit.count, bytes: bytes, account: account)
-        shard.open.add(request, records: submit.records)
-        shard.queue.add(submit.count, to: account)
-        shard.queuedRecords += submit.count
+        if shard.open.records == 0 { shard.sequence.horizon = max(shard.sequence.horizon, shard.horizons.due) }
+        if let earlier = search.horizon, earlier < shard.sequence.horizon { RareEvent.horizonPassedLookUp.happened() }
+        #if SUANPAN_MUTATIONS
+            let horizon = (Mutation.active == .skipSecondLookUp ? search.horizon : nil) ?? shard.sequence.horizon
+        #else
+            let horizon = shard.sequence.horizon
+        #endif
+        search.horizon = horizon
+        let facts = shard.ledger.facts(for: records, horizon: horizon) { search.find($0, $1, in: $2) }
+        guard !search.isUnreadable else { return refuseUnreadable(request, of: shard) }
+        guard !search.needsDisk else { return readPages(for: request, Slab(copying: records), search) }
+        shard.open.add(request, records: records, facts: facts)
+        shard.queuedRecords += request.count
         shard.isQuiet = false
-        connection.pendingRequests += 1
-        connection.pendingBytes += bytes
-        metrics.submittedRecords += UInt64(submit.count)
+        metrics.submittedRecords += UInt64(request.count)
+        metrics.facts += UInt64(facts.count)
+    }
+
+    @inline(never)
+    private func readPages(for request: PendingRequest, _ records: Slab, _ search: RunSearch) {
+        pageReads.read(search, for: request, in: self) { search, engine in
+            let shard = search.shard
+            guard !search.isUnreadable else { return engine.refuseUnreadable(request, of: shard) }
+            guard shard.isReady, engine.phase == .running, !engine.isDiskFull else {
+                return engine.refuse(request, of: shard, .notLeader)
+            }
+            withExtendedLifetime(records) { engine.admit(request, records.bytes, search) }
+        }
+    }
+
+    private func refuseUnreadable(_ request: PendingRequest, of shard: ClearingShard) {
+        RareEvent.runUnavailable.happened()
+        refuse(request, of: shard, .unavailable, "a run with older ids or refunds cannot be read on this replica")
+    }
+
+    /// Refuses a request that has its share of the limits, but is in no entry.
+    private func refuse(_ request: PendingRequest, of shard: ClearingShard, _ code: RefusalCode, _ message: String = "")
+    {
+        shard.dequeue(request)
+        release(request)
+        refuse(request.reply, shard: shard.shard, code, message: message)
     }
 
     /// Checks each record without looking at the ledger. If one record is wrong, the whole request is refused, and none

@@ -60,12 +60,9 @@ final class Group {
     /// Two replicas have different states, and no quorum has confirmed either of them yet.
     var dispute: (mine: StateHash, other: (node: NodeID, hash: UInt64), since: MonotonicTime)?
     /// A checkpoint that must not be written before the own log is durable up to its index.
-    var waitingCheckpoint: (head: SnapshotHead, content: CheckpointContent, isFull: Bool)?
+    var waitingCheckpoint: (head: SnapshotHead, content: CheckpointContent)?
     /// True while a checkpoint or an installed snapshot is being written.
     var isCheckpointing = false
-    /// True if the next checkpoint must contain the whole index. This is necessary if the index part of an earlier
-    /// checkpoint is lost.
-    var nextIsFull = false
     /// The log segment that was active when the newest checkpoint was taken.
     var checkpointSegment: UInt64 = 0
     /// The replica's fence as last written to the log.
@@ -75,7 +72,10 @@ final class Group {
     /// The date that an operator has confirmed; see `awaitsDate`.
     var confirmedDate: BusinessDay?
 
-    init(placement: Placement, raft: RaftReplica, head: SnapshotHead, ledger: GroupLedger, savedFence: Fence) {
+    init(
+        placement: Placement, raft: RaftReplica, head: SnapshotHead, ledger: GroupLedger, savedFence: Fence,
+        runs: RunStore
+    ) {
         shard = placement.shard
         self.placement = placement
         self.raft = raft
@@ -83,7 +83,7 @@ final class Group {
         self.savedFence = savedFence
         commit = max(head.index, raft.commit)
         switch ledger {
-        case .clearing(let ledger): boundMachine = .clearing(ClearingShard(of: self, ledger: ledger))
+        case .clearing(let ledger): boundMachine = .clearing(ClearingShard(of: self, ledger: ledger, runs: runs))
         case .directory(let ledger): boundMachine = .directory(DirectoryShard(of: self, ledger: ledger))
         }
     }
@@ -187,10 +187,6 @@ final class Group {
 
     // MARK: Checkpoints and snapshots
 
-    /// The first entry that the oldest retained business day needs. Entries from here on stay in the log, because
-    /// somebody may query their payments.
-    var neededFrom: LogIndex { clearing?.ledger.indexNeededFrom ?? applied.next }
-
     /// A snapshot is durable on this node. Its ledger replaces the current ledger.
     func install(_ ledger: GroupLedger, _ snapshot: SnapshotHead) {
         precondition(!isLeader, "a leader takes no snapshot")
@@ -222,7 +218,7 @@ protocol ReplicatedLedger {
     var hashKey: SipHash { get }
     var stateHash: UInt64 { get }
     var tableFills: [TableFill] { get }
-    func encodeCheckpoint(isFull: Bool) -> CheckpointContent
+    func encodeCheckpoint() -> CheckpointContent
 }
 
 extension ShardLedger: ReplicatedLedger {}
@@ -230,6 +226,4 @@ extension ShardLedger: ReplicatedLedger {}
 extension DirectoryLedger: ReplicatedLedger {
     var directoryVersion: DirectoryVersion { version }
     var windowState: WindowState { windows }
-    /// Every checkpoint of the directory contains the whole state.
-    func encodeCheckpoint(isFull: Bool) -> CheckpointContent { encodeCheckpoint() }
 }

@@ -30,8 +30,8 @@ struct OpenEntry: ~Copyable {
         count <= builder.recordRoom && (records == 0 || records + count <= limit)
     }
 
-    mutating func add(_ request: PendingRequest, records: UnsafeRawBufferPointer) {
-        builder.append(records: records)
+    mutating func add(_ request: PendingRequest, records: UnsafeRawBufferPointer, facts: [Fact] = []) {
+        builder.append(records: records, facts: facts)
         requests.append(request)
     }
 

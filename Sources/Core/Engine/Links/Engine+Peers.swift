@@ -173,6 +173,8 @@ extension Engine {
         case .repairRequest: receive(try RepairRequest.decode(body), from: replica.node)
         case .repairReply: receive(try RepairReply.decode(body), from: replica.node)
         case .recordReply: try duplicateCheck.receiveReply(&reader, from: replica.node, in: self)
+        case .runListRequest, .runListReply, .runRequest, .runReply:
+            try runCopier.receive(header.type, &reader, from: replica.node, in: self)
         case .goodbye: connection.saidGoodbye = true
         case .refusal: heardRefusal(try Refusal.decode(body), of: replica.node, connection)
         default: refuseAndClose(connection, .malformed, "a peer does not send \(header.type)")
@@ -198,7 +200,8 @@ extension Engine {
             leads: groups.all.filter { $0.isLeader }.map {
                 .init(shard: $0.shard, term: $0.raft.term, commit: $0.isReady ? $0.commit : nil)
             },
-            hashes: groups.all.flatMap(\.stateHashes), links: peers.filter(\.isConnected).map(\.node))
+            hashes: groups.all.flatMap(\.stateHashes), links: peers.filter(\.isConnected).map(\.node),
+            lackingRuns: groups.clearing.filter { $0.missingRunRecords > 0 || $0.group.lacksState }.map(\.shard))
     }
 
     private func send(_ notice: NodeNotice, to peer: Peer) {

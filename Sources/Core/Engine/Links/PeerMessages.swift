@@ -57,6 +57,8 @@ struct NodeNotice: WireStruct, Equatable {
     var links: [NodeID] = []
     /// The accounts that the sender keeps sending to the receiver: see `Redirects`.
     var redirected: [ParticipantID] = []
+    /// The shards whose replicas on the sender are not whole.
+    var lackingRuns: [ShardID] = []
 
     static let blank = NodeNotice(
         schema: 0, directoryVersion: .zero, windows: .first, sentAt: .zero, leads: [], hashes: [])
@@ -75,5 +77,6 @@ struct NodeNotice: WireStruct, Equatable {
         try coder.ids(&redirected, countAs: UInt16.self, "redirected accounts", atMost: Redirects.most)
         try coder.field(&isUnreached, "notice of clients that are cut off")
         try coder.field(&isUntried, "notice of a node without clients")
+        try coder.ids(&lackingRuns, countAs: UInt16.self, "shards that lack runs", atMost: Limits.maximumShards)
     }
 }

@@ -24,6 +24,11 @@ package struct EngineMetrics: Sendable {
     package internal(set) var repairedEntries: UInt64 = 0
     package internal(set) var backfillRequests: UInt64 = 0
     package internal(set) var backfilledEntries: UInt64 = 0
+    package internal(set) var pageReads: UInt64 = 0
+    package internal(set) var facts: UInt64 = 0
+    package internal(set) var damagedRuns: UInt64 = 0
+    package internal(set) var fetchedRunBytes: UInt64 = 0
+    package internal(set) var idsDecidedTwice: UInt64 = 0
     package internal(set) var stateHashMismatches: UInt64 = 0
     package internal(set) var creditBatchesSent: UInt64 = 0
     package internal(set) var notifications: UInt64 = 0
@@ -142,6 +147,36 @@ extension Engine {
             Meter(
                 "suanpan_state_hash_mismatches_total",
                 "Checkpoints whose state differed from another node's. It must be 0.", \.metrics.stateHashMismatches),
+
+            // Runs
+            Meter("suanpan_run_page_reads_total", "Pages of runs read for look-ups.", \.metrics.pageReads),
+            Meter("suanpan_facts_total", "Old slots and refund rows that this node has logged.", \.metrics.facts),
+            Meter("suanpan_damaged_runs_total", "Runs found damaged.", \.metrics.damagedRuns),
+            Meter("suanpan_run_fetched_bytes_total", "Bytes of runs fetched from peers.", \.metrics.fetchedRunBytes),
+            Meter(
+                "suanpan_ids_decided_twice_total", "Ids of which a merge has found two slots. It must be 0.",
+                \.metrics.idsDecidedTwice),
+            .ofShard(
+                "suanpan_shard_missing_run_records",
+                "Ordinals whose runs this replica lacks or has found damaged: being fetched."
+            ) { $1.clearing?.missingRunRecords },
+            .ofShard(
+                "suanpan_shard_run_backlog",
+                "Memtables, or runs of one level, that wait for the disk. At 64, a leader refuses payments."
+            ) { $1.clearing?.runBacklog },
+            .ofShard("suanpan_shard_runs", "Sound runs.") { $1.clearing.map { $0.idRuns.count + $0.refundRuns.count } },
+            .ofShard("suanpan_shard_run_bytes", "Bytes of runs on disk.") {
+                $1.clearing.map { $0.idRuns.diskBytes + $0.refundRuns.diskBytes }
+            },
+            .ofShard("suanpan_shard_filter_bytes", "Memory of the runs' filters.") {
+                $1.clearing.map { $0.idRuns.filterBytes + $0.refundRuns.filterBytes }
+            },
+            .ofShard("suanpan_shard_index_bytes", "Memory of the newest part of the index.") {
+                $1.clearing?.ledger.indexBytes
+            },
+            .ofShard("suanpan_shard_horizon", "The ordinal below which only leaders search the index.") {
+                $1.clearing?.ledger.horizon.rawValue
+            },
 
             // Shards
             Meter("suanpan_elections_won_total", "Times a replica of this node became leader.", \.metrics.elections),

@@ -47,9 +47,23 @@ final class DuplicateCheck {
     /// Reads the original record for each decision that needs a duplicate check. Replies at once if no decision needs
     /// one.
     func start(_ check: PendingCheck, in engine: Engine) {
-        check.begin()
-        engine.metrics.duplicateChecks += UInt64(check.open.count)
         count(check.repeats, of: check)
+        locate(check, RunSearch(check.shard, isBlind: check.isOfStranger), in: engine)
+    }
+
+    private func locate(_ check: PendingCheck, _ search: RunSearch, in engine: Engine) {
+        var search = search
+        if !search.isUnreadable { check.locate(&search) }
+        guard !search.isUnreadable else {
+            RareEvent.runUnavailable.happened()
+            return finish(check, isUnreadable: true, in: engine)
+        }
+        guard !search.needsDisk else {
+            return engine.pageReads.read(search, for: check.request, in: engine) {
+                $1.duplicateCheck.locate(check, $0, in: $1)
+            }
+        }
+        engine.metrics.duplicateChecks += UInt64(check.open.count)
         goOn(check, in: engine)
     }
 

@@ -16,8 +16,11 @@ final class PendingCheck {
     var decisions: [Decision]
     /// What a fetch returns besides its decision.
     private(set) var fetched: Instruction?
-    /// Whether a fetch reads the record of another id on purpose.
-    var isDecoy = false
+    /// Whether a fetch comes from somebody whom the id does not name, and whether it reads the record of another id.
+    var isOfStranger = false
+    private(set) var isDecoy = false
+    /// The records whose ids must still be looked up, with their positions in `decisions`.
+    var unlocated: [(position: Int, record: Instruction)] = []
     /// The submitted records that are not compared yet, with their positions in `decisions`. For a query or a fetch,
     /// records that contain only the id.
     var open: ArraySlice<(position: Int, record: Instruction)> = []
@@ -50,30 +53,37 @@ final class PendingCheck {
             let record = entry.payload.bytes.loadUnaligned(fromByteOffset: offset, as: Instruction.self)
             if decision.outcome == .dayClosed, decision.status == .decided {
                 late.insert(position)
-                resolveClosedDay(record.id, &decisions[position])
+                // After a business day has closed, apply returns `dayClosed` for every id of that day. But the payment may have been accepted while the day was open. Then the sender must get the first result. Otherwise the sender may pay a second time, under another id.
+                unlocated.append((position, record))
+            } else {
+                open.append((position, record))
             }
-            if decisions[position].status == .needsDuplicateCheck { open.append((position, record)) }
         }
+        repeats = open.count + unlocated.count
     }
 
-    /// After a business day has closed, apply returns `dayClosed` for every id of that day. But the payment may have
-    /// been accepted while the day was open. Then the sender must get the first result. Otherwise the sender may pay a
-    /// second time, under another id.
-    private func resolveClosedDay(_ id: TransactionID, _ decision: inout Decision) {
-        if let hit = shard.ledger.lookup(id) {
-            decision.outcomeCode = hit.outcome.rawValue
-            decision.statusCode = SubmitStatus.needsDuplicateCheck.rawValue
-            decision.index = hit.ordinal.rawValue
-        } else if shard.ledger.isExpired(id.day) {
-            decision.statusCode = SubmitStatus.expired.rawValue
+    /// Looks the ids up. Unless the search needs the disk or fails, `open` is complete afterwards, and in the order of
+    /// the log. So originals of the same entry are neighbours.
+    func locate(_ search: inout RunSearch) {
+        let ledger = shard.ledger
+        let hits = unlocated.map { ledger.lookup($0.record.id, isBlind: isOfStranger) { search.find($0, $1, in: $2) } }
+        guard !search.needsDisk, !search.isUnreadable else { return }
+        for ((position, record), hit) in zip(unlocated, hits) {
+            if let hit {
+                decisions[position].outcomeCode = hit.outcome.rawValue
+                decisions[position].statusCode = SubmitStatus.needsDuplicateCheck.rawValue
+            } else if ledger.isExpired(record.id.day) {
+                decisions[position].statusCode = SubmitStatus.expired.rawValue
+            }
+            // A stranger must not learn whether an id exists: not from the time or order of replies, and not from a refusal because a record is unreadable. So for an unknown id it waits for the read of another record.
+            guard let ordinal = hit?.ordinal ?? (isOfStranger ? ledger.decoy(for: record.id) : nil) else { continue }
+            isDecoy = hit == nil
+            decisions[position].index = ordinal.rawValue
+            open.append((position, record))
         }
-    }
-
-    /// Puts the open records into the order of the log, so that originals of the same entry are neighbours.
-    func begin() {
+        unlocated = []
         open.sort { decisions[$0.position].index < decisions[$1.position].index }
         ordinals = open.map { Ordinal(decisions[$0.position].index) }[...]
-        repeats = kind == .submit ? open.count : 0
     }
 
     /// Completes the decision of the first open record with the data of its original.

@@ -91,8 +91,11 @@ final class Queries {
         guard let read = waiting[slot][token], let index = read.index, index <= shard.group.applied else { return }
         waiting[slot][token] = nil
         switch read.want {
-        case .query(let ids): engine.duplicateCheck.start(lookUp(ids, for: .query, shard, read.request), in: engine)
-        case .fetch(let id): respond(toFetchOf: id, shard, read.request, in: engine)
+        case .query(let ids): engine.duplicateCheck.start(check(ids, for: .query, shard, read.request), in: engine)
+        case .fetch(let id):
+            let check = check([id], for: .fetch, shard, read.request)
+            check.isOfStranger = engine.connections[read.request.reply.connection]?.authority.maySee(id) == false
+            engine.duplicateCheck.start(check, in: engine)
         case .position(let participant):
             end(read.request, in: engine)
             engine.send(shard.ledger.position(of: participant), to: read.request.reply)
@@ -103,36 +106,15 @@ final class Queries {
         }
     }
 
-    /// A stranger must not learn whether an id exists: not from the time or order of replies, and not from a refusal
-    /// because a record is unreadable. So for an unknown id it waits for the read of another record of the same day.
-    private func respond(
-        toFetchOf id: TransactionID, _ shard: ClearingShard, _ request: PendingRequest, in engine: Engine
-    ) {
-        let check = lookUp([id], for: .fetch, shard, request)
-        if check.open.isEmpty, engine.connections[request.reply.connection]?.authority.maySee(id) == false,
-            let decoy = shard.ledger.decoy(for: id)
-        {
-            check.isDecoy = true
-            check.open.append((0, .queryOrVoid(id)))
-            check.decisions[0].index = decoy.rawValue
-        }
-        engine.duplicateCheck.start(check, in: engine)
-    }
-
-    private func lookUp(
+    private func check(
         _ ids: [TransactionID], for kind: PendingCheck.Kind, _ shard: ClearingShard, _ request: PendingRequest
     ) -> PendingCheck {
-        let check = PendingCheck(request, shard: shard, kind: kind)
-        for (position, id) in ids.enumerated() {
-            let hit = shard.ledger.lookup(id)
-            if hit != nil { check.open.append((position, .queryOrVoid(id))) }
-            let missing = shard.ledger.isExpired(id.day) ? SubmitStatus.expired : .notFound
-            check.decisions.append(
-                Decision(
-                    outcome: hit?.outcome ?? .unsupported, status: hit == nil ? missing : .needsDuplicateCheck, slot: 0,
-                    window: shard.ledger.windowState.open, index: LogIndex(hit?.ordinal.rawValue ?? 0),
-                    shard: shard.shard, ledgerTime: .zero))
-        }
+        let unknown = Decision(
+            outcome: .unsupported, status: .notFound, slot: 0, window: shard.ledger.windowState.open, index: .zero,
+            shard: shard.shard, ledgerTime: .zero)
+        let check = PendingCheck(
+            request, shard: shard, kind: kind, decisions: Array(repeating: unknown, count: ids.count))
+        check.unlocated = ids.enumerated().map { ($0, .queryOrVoid($1)) }
         return check
     }
 

@@ -2,14 +2,14 @@ import ClearingModel
 import Ledger
 import LogStore
 
-/// Fetches old entries from peers, slowly and for one shard at a time. The retained days need these entries, but this
+/// Fetches old entries from peers, for one shard at a time. The retained days need these entries, but this
 /// node's log does not have them. Either a snapshot replaced them, or they were damaged. See
 /// docs/internals/decisions/0002-backfill.md.
 ///
 /// ```
 ///   missing(of:) ──▶ repairRequest ──▶ a peer that has applied them ──▶ repairReply ──▶ checked ──▶ log.appendRepair
 ///       ▲                                                                                                  │
-///       └───────────────── next missing entries, after a pause that depends on the load ◀──────────────────┘
+///       └───────────────── next missing entries, as soon as the `CopyBudget` allows ◀──────────────────────┘
 /// ```
 /// Raft does not learn about these entries. A checkpoint already includes them, and they acknowledge nothing.
 final class Backfill {
@@ -54,21 +54,17 @@ final class Backfill {
     /// Counts the missing entries of all shards, and starts a round for the first shard that lacks some.
     func watch(in engine: Engine) {
         let applied = engine.metrics.appliedRecords
-        isBusy = applied - appliedBefore > Limits.backfillBusyRecords
+        isBusy = applied - appliedBefore > Limits.busyRecords
         appliedBefore = applied
         for shard in engine.groups.clearing where !shard.group.lacksState {
-            shard.missingEntries = missing(shard, in: engine).reduce(0) { $0 + $1.count }
+            shard.missingEntries = engine.missingEntries(of: shard).reduce(0) { $0 + $1.count }
         }
         guard round == nil,
             let shard = engine.groups.clearing.first(where: { $0.missingEntries > 0 && $0.backfillAfter <= engine.now })
         else { return }
-        round = Round(shard: shard, cursor: shard.ledger.indexNeededFrom)
+        round = Round(shard: shard, cursor: .zero)
         due = engine.now
         engine.emit(.backfillBegins, of: shard.shard, ["entries": "\(shard.missingEntries)"])
-    }
-
-    private func missing(_ shard: ClearingShard, in engine: Engine) -> [IndexRange] {
-        engine.log.missing(of: shard.shard, from: shard.ledger.indexNeededFrom)
     }
 
     // MARK: Every tick
@@ -85,7 +81,7 @@ final class Backfill {
 
     private func requestNext(in engine: Engine) {
         guard engine.mayBackfill, let round else { return }
-        guard let gap = missing(round.shard, in: engine).first(where: { $0.through >= round.cursor }) else {
+        guard let gap = engine.missingEntries(of: round.shard).first(where: { $0.through >= round.cursor }) else {
             return end(in: engine)
         }
         let from = max(gap.from, round.cursor)
@@ -97,7 +93,7 @@ final class Backfill {
         let reachable = engine.reachableMembers(of: group).filter { !tried.contains($0) }
         guard let node = reachable.first(where: { $0 != leader }) ?? reachable.first else {
             // If no peer could be tried, some peer may still have the entries. Then the round waits and skips nothing.
-            due = engine.now + (tried.isEmpty ? Self.timeout : Limits.backfillInterval)
+            due = engine.now + (tried.isEmpty ? Self.timeout : .milliseconds(20))
             return tried.isEmpty ? () : skip(in: engine)
         }
         let range = IndexRange(from: from, through: gap.through)
@@ -139,15 +135,15 @@ final class Backfill {
             engine.emit(.backfillRefused, of: reply.shard, ["from": "\(node)", "reason": reason])
             return self.round!.hasNothing(node, next: nil)
         }
-        let ranges = missing(round.shard, in: engine)
+        let ranges = engine.missingEntries(of: round.shard)
         let wanted = reply.entries.filter { entry in ranges.contains { $0.contains(entry.index) } }
         engine.log.appendRepair(wanted, shard: reply.shard)
         engine.metrics.backfilledEntries += UInt64(wanted.count)
         self.round!.pending = nil
         self.round!.cursor = last.index.next
         self.round!.fetched += wanted.count
-        let busy = isBusy || engine.log.unsyncedBytes > Limits.backfillBusyBytes
-        due = engine.now + (busy ? Limits.backfillBusyInterval : Limits.backfillInterval)
+        engine.noteCopied(reply.entries.reduce(0) { $0 + $1.payload.count })
+        requestNext(in: engine)
     }
 
     /// Checks whether a peer's entries can belong to this log. Returns the reason if they cannot.
@@ -175,11 +171,11 @@ final class Backfill {
 }
 
 extension Engine {
-    /// Repairs and snapshots are more important than the backfill. The backfill also leaves enough free space for new
-    /// payments.
+    /// Repairs, snapshots and runs are more important than the backfill.
     fileprivate var mayBackfill: Bool {
-        let room = UInt64(configuration.logOptions.diskReserveBytes + 2 * configuration.logOptions.segmentBytes)
-        return phase == .running && !isDiskFull && freeBytes ?? 0 >= room && snapshotSender.isIdle
-            && snapshotReceiver.isIdle && groups.all.allSatisfy { log.holes(of: $0.shard).isEmpty }
+        phase == .running && now >= copyBudget.due && hasRoomForCopies
+            && unsyncedBytes < Limits.maximumUnsyncedBytes / 8
+            && runs.repair == nil && snapshotSender.isIdle && snapshotReceiver.isIdle
+            && groups.all.allSatisfy { log.holes(of: $0.shard).isEmpty }
     }
 }

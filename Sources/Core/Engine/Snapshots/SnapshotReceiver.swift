@@ -77,6 +77,7 @@ final class SnapshotReceiver {
         } catch {
             return drop("\(error)", refuse: true, in: engine)
         }
+        engine.noteCopied(bytes.count)
         engine.log.appendSnapshot(bytes, ops: &engine.effects.disk)
     }
 
@@ -120,16 +121,17 @@ final class SnapshotReceiver {
             let ledger = current.content.ledger
         else { return }
         let head = current.head
-        // The replica may have overtaken the snapshot in the meantime. Then it keeps its own ledger, and its next
-        // checkpoint continues the snapshot's checkpoint. That checkpoint repeats some changes of the index, which does
-        // no harm.
+        // The replica may have overtaken the snapshot in the meantime. Then it keeps its own ledger.
         guard engine.fits(head, group) else { return dropOvertaken(in: engine) }
         let isRestored = group.lacksState
         group.install(ledger, head)
         engine.learn(group.ledger.windowState)
-        if let shard = group.clearing { engine.subscriptions.fallBehind(shard) }
         if isRestored { engine.emit(.stateRestored, of: group.shard, ["index": "\(head.index)"]) }
         engine.beginLog(of: group, behind: head)
+        if let shard = group.clearing {
+            engine.subscriptions.fallBehind(shard)
+            engine.updateRuns(of: shard)
+        }
         transfer = nil
         engine.emit(.snapshotApplied, of: group.shard, ["index": "\(head.index)"])
         respond(current.content.first, .installed, current.from, received: current.content.received, in: engine)

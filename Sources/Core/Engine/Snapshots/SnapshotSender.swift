@@ -10,7 +10,7 @@ import Wire
 ///                                                        └────────────────────┘
 ///  connection lost, silence, damage ──▶ transfer dropped; Raft retries every second
 /// ```
-/// While the transfer lasts, the checkpoint's files are not deleted. Only one piece is read at a time, so the snapshot
+/// While the transfer lasts, the checkpoint's file is not deleted. Only one piece is read at a time, so the snapshot
 /// needs little memory. The sender compares the checksum of each section before it sends the section's last piece. So a
 /// damaged checkpoint never arrives completely.
 final class SnapshotSender {
@@ -59,7 +59,7 @@ final class SnapshotSender {
         else { return }
         let start = max(group.raft.firstIndex.previous, reaching)
         guard let newest = engine.log.checkpoints(of: group.shard).first, newest.index >= start else {
-            return takeCheckpoint(of: group, in: engine)
+            return engine.takeCheckpoint(group)
         }
         transfer = Transfer(
             shard: group.shard, follower: follower, connection: connection.id, id: engine.random.next(),
@@ -69,19 +69,13 @@ final class SnapshotSender {
         engine.log.openCheckpoint(shard: group.shard, ops: &engine.effects.disk, events: &engine.logEvents.waiting)
     }
 
-    /// No complete checkpoint is new enough. So the group takes a new checkpoint that contains the whole index.
-    private func takeCheckpoint(of group: Group, in engine: Engine) {
-        group.nextIsFull = true
-        engine.takeCheckpoint(group)
-    }
-
     /// The newest checkpoint is open, or no checkpoint is usable.
     func opened(_ shard: ShardID, _ opened: OpenCheckpoint?, in engine: Engine) {
         isOpening = false
         guard let current = transfer else { return engine.log.closeCheckpoint(shard: shard, ops: &engine.effects.disk) }
         guard let group = engine.groups[shard], group.isLeader else { return drop("leadership lost", in: engine) }
         guard let opened, opened.info.index >= max(group.raft.firstIndex.previous, current.reaching) else {
-            takeCheckpoint(of: group, in: engine)
+            engine.takeCheckpoint(group)
             return drop("no checkpoint covers what is needed", in: engine)
         }
         transfer?.content = opened

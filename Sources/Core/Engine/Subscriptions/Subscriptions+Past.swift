@@ -23,20 +23,30 @@ struct PastEntries {
     private var entries: ArraySlice<RaftEntry>
     /// The next payment to scan. It is not before the first entry.
     private(set) var next: Ordinal
+    /// The outcome codes of the final slots from `next` on, as far as they are known; 0 = the record wrote none.
+    var outcomes: ArraySlice<UInt8> = []
+    var isReadingOutcomes = false
 
     init(_ entries: ArraySlice<RaftEntry>, from next: Ordinal, of shard: ClearingShard, for feeds: [Feed]) {
         (self.entries, self.next, self.shard, self.feeds) = (entries, next, shard, feeds)
     }
 
-    /// Takes the next records, at most `count`. All are from one entry. `nil` = none is left.
-    mutating func take(_ count: Int) -> (entry: RaftEntry, header: EntryHeader, slots: Range<Int>)? {
+    /// The ordinals of the records that are left.
+    var rest: Range<Ordinal> {
+        next..<max(
+            next, entries.reversed().lazy.compactMap(\.header).first.map { $0.firstOrdinal + $0.recordCount } ?? next)
+    }
+
+    /// Takes the next records whose outcomes are known, at most `count`. All are from one entry. `nil` = none is left.
+    mutating func take(_ count: Int) -> (entry: RaftEntry, header: EntryHeader, slot: Int, outcomes: ArraySlice<UInt8>)?
+    {
         while let entry = entries.first {
             // Other entries contain no payments.
             if let header = entry.header, next < header.firstOrdinal + header.recordCount {
                 let slot = Int(next.rawValue - header.firstOrdinal.rawValue)
-                let slots = slot..<min(slot + count, header.recordCount)
-                next = header.firstOrdinal + slots.upperBound
-                return (entry, header, slots)
+                let taken = outcomes.prefix(min(count, header.recordCount - slot))
+                (next, outcomes) = (next + taken.count, outcomes.dropFirst(taken.count))
+                return (entry, header, slot, taken)
             }
             entries.removeFirst()
         }
@@ -50,14 +60,12 @@ struct PastEntries {
 /// what was read in several ticks, so that it does not delay new payments.
 ///
 /// ```
-///   first queued feed  ──▶ read from its cursor ──▶ each record that the index names ──▶ all feeds that are there
+///   first queued feed  ──▶ read from its cursor ──▶ each record that wrote a slot ─────▶ all feeds that are there
 ///           ▲                                                                                      │
 ///           └────── back to the end of the backlog queue ◀──yes── is there more to read? ◀─────────┘
 ///                                                                       └──no──▶ live
 /// ```
 extension Subscriptions {
-    private static let lookedUpTogether = 64
-
     /// The feed has a backlog, so it joins the queue.
     func fallBehind(_ feed: Feed) {
         feed.state = .behind
@@ -92,7 +100,8 @@ extension Subscriptions {
         engine.logReads[token] = .past(shard, read)
         // The next feed in the queue waits until all of this is scanned. So a slow scan gets work for two ticks only.
         let isSlow = mayWait(from: feed.next, of: shard, in: engine)
-        let maxBytes = isSlow ? 2 * Limits.feedBusyRecords * Instruction.size : Limits.feedReadBytes
+        let usual = isSlow ? 2 * Limits.feedBusyRecords * Instruction.size : Limits.feedReadBytes
+        let maxBytes = usual + max(extraRecords, lastExtraRecords) * Instruction.size
         engine.log.read(
             shard: shard.shard, from: feed.next, maxBytes: maxBytes, token: token,
             ops: &engine.effects.disk, events: &engine.logEvents.waiting)
@@ -148,14 +157,22 @@ extension Subscriptions {
     /// Scans the next old records, and notifies the reading feeds. After the last record, feeds that know everything
     /// become live. The others join the queue again.
     private func continueScan(in engine: Engine) {
-        guard var past = past.take() else { return }
+        guard past?.isReadingOutcomes == false, var past = past.take() else { return }
         let shard = past.shard
         let isSlow = mayWait(from: past.next, of: shard, in: engine)
         var (room, isUpToDate) = (isSlow ? Limits.feedBusyRecords : engine.configuration.feedRecords, false)
+        (room, lastExtraRecords, extraRecords) = (room + extraRecords, extraRecords, 0)
         while room > 0 {
-            if let (entry, header, slots) = past.take(room) {
-                scan(at: slots, of: entry, header, of: shard, in: engine)
-                room -= slots.count
+            if past.outcomes.isEmpty, case let rest = past.rest, !rest.isEmpty {
+                guard let outcomes = outcomesInMemory(rest, of: shard) else {
+                    extraRecords = min(room, lastExtraRecords)
+                    return readOutcomes(for: past, in: engine)
+                }
+                past.outcomes = outcomes[...]
+            }
+            if let (entry, header, slot, outcomes) = past.take(room) {
+                scan(entry, header, from: slot, outcomes, of: shard, in: engine)
+                room -= outcomes.count
             } else if let newest = shard.feeds.takeNewest(), !newest.isEmpty {
                 past.append(newest)
             } else {
@@ -175,47 +192,71 @@ extension Subscriptions {
         }
     }
 
+    /// The outcome codes of the first of these ordinals; `nil` if only a run has them.
+    private func outcomesInMemory(_ ordinals: Range<Ordinal>, of shard: ClearingShard) -> [UInt8]? {
+        let expired = ordinals.clamped(to: .zero..<shard.ledger.firstKept(.ids))
+        guard ordinals.lowerBound < expired.upperBound else { return shard.ledger.outcomes(ordinals) }
+        return Array(repeating: 0, count: Int(expired.upperBound.rawValue - expired.lowerBound.rawValue))
+    }
+
+    /// Goes on with the scan when the outcomes are read from a run.
+    private func readOutcomes(for waiting: PastEntries, in engine: Engine) {
+        past = waiting
+        past?.isReadingOutcomes = true
+        let (shard, rest) = (waiting.shard, waiting.rest)
+        shard.idRuns.readOutcomes(rest) { [unowned self, unowned engine] outcomes in
+            guard let outcomes = outcomes ?? outcomesInMemory(rest, of: shard) else {
+                _ = shard.feeds.endRead()
+                for feed in past.take()?.feeds ?? [] where feed.state == .reading {
+                    leave(feed, "this replica lacks the outcomes of old payments: try another one", in: engine)
+                }
+                return
+            }
+            past?.outcomes = outcomes[...]
+            past?.isReadingOutcomes = false
+            continueScan(in: engine)
+        }
+    }
+
     /// Whether new payments come before a feed that stands here: the node is busy, and the feed misses much. Feeds that
     /// miss little do not wait. After a failure, banks must soon get authorisation requests again.
     private func mayWait(from next: Ordinal, of shard: ClearingShard, in engine: Engine) -> Bool {
         engine.backfill.isBusy && shard.ledger.nextOrdinal.rawValue - next.rawValue > Limits.feedShortGap
     }
 
-    /// Notifies the reading feeds of some payments in an entry.
+    /// Notifies the reading feeds of some payments in an entry, one for each outcome code.
     private func scan(
-        at slots: Range<Int>, of entry: RaftEntry, _ header: EntryHeader, of shard: ClearingShard, in engine: Engine
+        _ entry: RaftEntry, _ header: EntryHeader, from first: Int, _ outcomes: ArraySlice<UInt8>,
+        of shard: ClearingShard, in engine: Engine
     ) {
-        let (feeds, audiences, bytes) = (shard.feeds, audiences, entry.payload.bytes)
-        func payment(_ slot: Int) -> Instruction {
-            bytes.loadUnaligned(fromByteOffset: EntryHeader.recordOffset(slot), as: Instruction.self)
-        }
-        for slot in slots {
-            if (slot - slots.lowerBound) % Self.lookedUpTogether == 0 {
-                let count = min(Self.lookedUpTogether, slots.upperBound - slot)
-                shard.ledger.lookAhead(count: count) { payment(slot + $0).id }
-            }
-            let (ordinal, payment) = (header.firstOrdinal + slot, payment(slot))
+        let (feeds, audiences, ledger, bytes) = (shard.feeds, audiences, shard.ledger, entry.payload.bytes)
+        for (slot, code) in zip(first..., outcomes) {
+            let ordinal = header.firstOrdinal + slot
+            let payment = bytes.loadUnaligned(fromByteOffset: EntryHeader.recordOffset(slot), as: Instruction.self)
             feeds.find(payment, ordinal, .reading, audiences)
             guard !feeds.found.isEmpty else { continue }
-            guard let hit = shard.ledger.lookup(payment.id), isNotified(ordinal, hit) else {
-                // Without the index of its day, nobody knows any more whether this record decided something.
-                if shard.ledger.isExpired(payment.id.day) { for (feed, _) in feeds.found { miss(feed) } }
+            // Without the index of its day, nobody knows any more whether this record decided something.
+            guard !ledger.isExpired(payment.id.day) else {
+                for (feed, _) in feeds.found { miss(feed) }
+                continue
+            }
+            guard let outcome = Outcome(rawValue: code) ?? openOutcome(of: payment, at: ordinal, ledger) else {
                 continue
             }
             let decision = Decision(
-                outcome: hit.outcome, status: .decided, slot: UInt16(slot), window: header.windows.open,
+                outcome: outcome, status: .decided, slot: UInt16(slot), window: header.windows.open,
                 index: entry.index, shard: shard.shard, ledgerTime: header.ledgerTime)
             notify(FeedLine(decision, payment), ordinal, feeds, in: engine)
         }
     }
 
-    /// An old record gives a notification exactly if the index slot of its id names it. Otherwise it only repeated a
-    /// payment, or its day was not open.
-    private func isNotified(_ ordinal: Ordinal, _ hit: IndexHit) -> Bool {
+    /// A record without a final slot gives a notification only if its reservation still waits. Otherwise it has ended,
+    /// or the record only repeated a payment, or its day was not open.
+    private func openOutcome(of payment: Instruction, at ordinal: Ordinal, _ ledger: ShardLedger) -> Outcome? {
         #if SUANPAN_MUTATIONS
-            if Mutation.active == .notifyDuplicates { return true }
+            if Mutation.active == .notifyDuplicates { return ledger.lookup(payment.id) { _, _, _ in nil }?.outcome }
         #endif
-        return hit.ordinal == ordinal
+        return payment.needsAuthorisation && ledger.isReserved(payment.id, at: ordinal) ? .reserved : nil
     }
 
     private func miss(_ feed: Feed) {
@@ -227,7 +268,7 @@ extension Subscriptions {
     /// no longer retained.
     private func isComplete(_ shard: ClearingShard, in engine: Engine) -> Bool {
         engine.isLogBegun(of: shard.group) && engine.log.holes(of: shard.shard).isEmpty
-            && engine.log.missing(of: shard.shard, from: shard.ledger.indexNeededFrom).isEmpty
+            && engine.missingEntries(of: shard).isEmpty
     }
 
     /// The log does not have these payments. Either they are too old, or only this replica lacks them.

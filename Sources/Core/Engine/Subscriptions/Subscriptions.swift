@@ -33,6 +33,10 @@ final class Subscriptions {
     var isReading = false
     /// The entries that the log has read, until all their records are scanned.
     var past: PastEntries?
+    /// Old records that the next step may scan beyond the usual ones, and those of the last step: twice as many as the
+    /// node has applied in between. So a feed gains on any load.
+    var (extraRecords, lastExtraRecords) = (0, 0)
+    private var appliedRecords: UInt64 = 0
 
     init(secret: ClusterSecret) { audiences = Audiences(secret) }
 
@@ -171,6 +175,9 @@ final class Subscriptions {
 
     /// Sends the heartbeats of the feeds, and reads a part of a backlog.
     func tick(in engine: Engine) {
+        let applied = Int(engine.metrics.appliedRecords - appliedRecords)
+        appliedRecords = engine.metrics.appliedRecords
+        extraRecords = hasBacklog ? min(extraRecords + 2 * applied, Limits.feedExtraRecords) : 0
         guard !beats.isEmpty || !slow.isEmpty else { return }
         while let (feed, due) = beats.first, due <= engine.now {
             beats.removeFirst()

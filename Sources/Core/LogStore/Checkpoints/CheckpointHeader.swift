@@ -35,7 +35,7 @@ struct CheckpointHeader {
         writer.cluster(cluster)
         writer.id(info.index)
         writer.id(info.term)
-        writer.u64(info.previous?.rawValue ?? 0)
+        writer.u64(info.isSnapshot ? 1 : 0)
         writer.u32(UInt32(sections.count))
         var membership = WireWriter()
         info.membership.encode(into: &membership)
@@ -70,7 +70,6 @@ extension CheckpointHeader {
             Layout.load(bytes, 12, UInt32.self) == UInt32(shard.rawValue), ClusterID(bytes, 16) == cluster,
             Layout.load(bytes, 32, UInt64.self) == index.rawValue
         else { return nil }
-        let previous = Layout.load(bytes, 48, UInt64.self)
         let count = Int(Layout.load(bytes, 56, UInt32.self))
         let membershipLength = Int(Layout.load(bytes, 60, UInt32.self))
         guard count <= Self.maximumSections, membershipLength <= Self.bytes - 4 - Self.membershipOffset else {
@@ -80,7 +79,7 @@ extension CheckpointHeader {
         guard let membership = try? Membership(decoding: &reader) else { return nil }
         info = CheckpointInfo(
             shard: shard, index: index, term: Layout.id(bytes, 40), membership: membership,
-            previous: previous == 0 ? nil : LogIndex(previous))
+            isSnapshot: Layout.load(bytes, 48, UInt64.self) & 1 == 1)
         sections = stride(from: 64, to: 64 + 24 * count, by: 24).map { at in
             Section(
                 offset: Layout.load(bytes, at), length: Layout.load(bytes, at + 8),

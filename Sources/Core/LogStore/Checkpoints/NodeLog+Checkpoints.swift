@@ -15,7 +15,7 @@ package struct CheckpointSection: Hashable, Sendable {
 /// A checkpoint whose sections can be read in pieces.
 package struct OpenCheckpoint: Sendable {
     package var info: CheckpointInfo
-    /// The section with the state, then the index sections of the chain, oldest first.
+    /// The section with the state, then that with the memtables.
     package var sections: [CheckpointSection]
     package var stateBytes: UInt64 { sections[0].length }
     package var totalBytes: UInt64 { sections.reduce(0) { $0 + $1.length } }
@@ -29,28 +29,35 @@ extension NodeLog {
     /// Writes a checkpoint to a temporary file, syncs the file, and then gives it the final name. Ends with the event
     /// `.checkpointDurable` or `.checkpointFailed`.
     ///
-    /// Section 0 is the whole state after the entry at `index`. Section 1 is what the index of payments gained since
-    /// the previous checkpoint. If `isFull` is true, section 1 is the whole index of payments, so the checkpoint needs
-    /// no earlier one. Afterwards the log removes the checkpoint files that no chain needs.
+    /// Afterwards the log keeps the two newest checkpoints, and those that `keepCheckpoints` has named.
     /// - Precondition: no other checkpoint of this shard is being written. `index` is above the newest checkpoint, and
     ///   all entries up to `index` are committed.
     package mutating func writeCheckpoint(
         shard: ShardID, index: LogIndex, term: Term, membership: Membership, content: CheckpointContent,
-        isFull: Bool = false, ops: inout [DiskOperation]
+        ops: inout [DiskOperation]
     ) {
         defer { disk.drain(to: &ops) }
         logs[slot(shard)].checkpoints.write(
-            index: index, term: term, membership: membership, content: content, isFull: isFull, &disk)
+            index: index, term: term, membership: membership, content: content, &disk)
     }
 
-    /// Reads the newest checkpoint whose whole chain can be read. Ends with the event `.checkpointLoaded`. Before that,
+    /// Keeps the last checkpoint before each of these entries, in place of those that were kept so far. Returns the
+    /// first entry that a replay needs to reach all of them from a checkpoint.
+    @discardableResult
+    package mutating func keepCheckpoints(of shard: ShardID, before entries: [LogIndex]) -> LogIndex? {
+        let slot = slot(shard)
+        logs[slot].checkpoints.keptBefore = entries
+        return entries.map { logs[slot].checkpoints.last(before: $0)?.index.next ?? $0 }.min()
+    }
+
+    /// Reads the newest checkpoint that can be read. Ends with the event `.checkpointLoaded`. Before that,
     /// an event `.checkpointDamaged` comes for each file that cannot be read.
     package mutating func loadCheckpoint(shard: ShardID, ops: inout [DiskOperation], events: inout [LogEvent]) {
         defer { disk.drain(to: &ops) }
         logs[slot(shard)].checkpoints.read(isOutline: false, &disk, &events)
     }
 
-    /// Finds the newest checkpoint whose chain has undamaged headers. Keeps the files of this chain until
+    /// Finds the newest checkpoint with an undamaged header. Keeps its file until
     /// `closeCheckpoint`. Ends with the event `.checkpointOpened`.
     package mutating func openCheckpoint(shard: ShardID, ops: inout [DiskOperation], events: inout [LogEvent]) {
         defer { disk.drain(to: &ops) }
@@ -72,7 +79,7 @@ extension NodeLog {
         logs[slot(shard)].checkpoints.close(&disk)
     }
 
-    /// Stops using a damaged file of the open checkpoint. Sends the event `.checkpointDamaged`.
+    /// Stops using the open checkpoint, because it is damaged. Sends the event `.checkpointDamaged`.
     package mutating func distrustCheckpoint(
         _ section: CheckpointSection, ops: inout [DiskOperation], events: inout [LogEvent]
     ) {
@@ -108,7 +115,7 @@ extension NodeLog {
         snapshot?.append(bytes, &disk)
     }
 
-    /// Turns the complete snapshot into a full checkpoint. Ends with the event `.checkpointDurable` or
+    /// Turns the complete snapshot into a checkpoint. Ends with the event `.checkpointDurable` or
     /// `.checkpointFailed`.
     /// - Precondition: as for `writeCheckpoint`.
     package mutating func finishSnapshot(term: Term, membership: Membership, ops: inout [DiskOperation]) {

@@ -20,6 +20,8 @@ struct ShardCheckpoints {
     private let cluster: ClusterID
     /// The known checkpoints, newest first. Each of them had an undamaged header at the start, or was written later.
     private(set) var infos: [CheckpointInfo] = []
+    /// Beside the two newest checkpoints, the last one before each of these entries stays.
+    var keptBefore: [LogIndex] = []
     private var write: Write?
     private var reader: CheckpointReader?
     /// Whether a checkpoint is being read for a peer. During this time no checkpoint file may be removed.
@@ -30,38 +32,15 @@ struct ShardCheckpoints {
         self.cluster = cluster
     }
 
-    /// The checkpoints that can be restored, newest first. All files of their chains exist. O(checkpoints): with many
-    /// retained days there are hundreds.
-    var whole: [CheckpointInfo] {
-        var restorable: Set<LogIndex> = []
-        // The oldest come first, because each checkpoint continues an older one.
-        for info in infos.reversed() {
-            if let previous = info.previous, !restorable.contains(previous) { continue }
-            restorable.insert(info.index)
-        }
-        return infos.filter { restorable.contains($0.index) }
-    }
-
     /// Adds a checkpoint that recovery found. It must be older than all checkpoints that were added before.
     mutating func found(_ info: CheckpointInfo) { infos.append(info) }
 
-    /// The checkpoints that are needed to restore this checkpoint, newest first. `nil` if one of them is missing.
-    private func chain(from info: CheckpointInfo) -> [CheckpointInfo]? {
-        var chain = [info]
-        while let previous = chain[chain.count - 1].previous {
-            guard let next = infos.first(where: { $0.index == previous }), next.index < chain.last!.index
-            else { return nil }
-            chain.append(next)
-        }
-        return chain
-    }
+    func last(before entry: LogIndex) -> CheckpointInfo? { infos.first { $0.index < entry } }
 
-    /// Removes the checkpoints that are not in the chains of the newest two. Removes nothing while a checkpoint is
-    /// being read.
+    /// Removes nothing while a checkpoint is being read.
     private mutating func removeUnneeded(_ disk: inout DiskRequests) {
         guard reader == nil, !isOpen else { return }
-        let needed = whole.prefix(2).flatMap { chain(from: $0) ?? [] }
-        guard !needed.isEmpty else { return }
+        let needed = infos.prefix(2) + keptBefore.compactMap(last(before:))
         let dropped = infos.filter { !needed.contains($0) }
         infos.removeAll { dropped.contains($0) }
         for info in dropped { disk.emit(.remove(info.file), .background, .ignore) }
@@ -77,28 +56,32 @@ struct ShardCheckpoints {
     }
 
     mutating func write(
-        index: LogIndex, term: Term, membership: Membership, content: CheckpointContent, isFull: Bool,
+        index: LogIndex, term: Term, membership: Membership, content: CheckpointContent,
         _ disk: inout DiskRequests
     ) {
         let info = CheckpointInfo(
-            shard: shard, index: index, term: term, membership: membership,
-            previous: isFull ? nil : infos.first?.index)
+            shard: shard, index: index, term: term, membership: membership, isSnapshot: false)
         let file = FileName.checkpointTemporary(shard)
         let header = CheckpointHeader(info: info, content: content.sections)
         disk.emit(.open(file, create: true), .background, .checkpointStep(shard))
         begin(header, in: file, &disk)
         for (section, slabs) in zip(header.sections, content.sections) where section.length > 0 {
-            disk.emit(.write(file, offset: section.offset, slabs), .background, .checkpointStep(shard))
+            var offset = section.offset
+            for start in stride(from: 0, to: slabs.count, by: Layout.maximumBatchPayloads) {
+                let some = Array(slabs[start...].prefix(Layout.maximumBatchPayloads))
+                disk.emit(.write(file, offset: offset, some), .background, .checkpointStep(shard))
+                offset = some.reduce(offset) { $0 + UInt64($1.count) }
+            }
         }
         disk.emit(.sync(file), .background, .checkpointWritten(shard))
     }
 
-    /// Turns a whole snapshot into a full checkpoint.
+    /// Turns a whole snapshot into a checkpoint.
     mutating func complete(
         _ snapshot: IncomingSnapshot, term: Term, membership: Membership, _ disk: inout DiskRequests
     ) {
         let info = CheckpointInfo(
-            shard: shard, index: snapshot.index, term: term, membership: membership, previous: nil)
+            shard: shard, index: snapshot.index, term: term, membership: membership, isSnapshot: true)
         begin(CheckpointHeader(info: info, sections: snapshot.sections), in: snapshot.file, &disk)
         disk.emit(.sync(snapshot.file), .background, .checkpointWritten(shard))
     }
@@ -138,18 +121,15 @@ struct ShardCheckpoints {
 
     // MARK: - Reading
 
-    /// Starts to read the newest checkpoint whose chain is complete.
+    /// Starts to read the newest checkpoint.
     mutating func read(isOutline: Bool, _ disk: inout DiskRequests, _ events: inout [LogEvent]) {
         precondition(reader == nil && !(isOutline && isOpen), "two readers of shard \(shard) at a time")
         readNewest(isOutline: isOutline, &disk, &events)
     }
 
     private mutating func readNewest(isOutline: Bool, _ disk: inout DiskRequests, _ events: inout [LogEvent]) {
-        // If a file is lost, the checkpoints that continue it cannot be restored. Forget them. Otherwise they would
-        // block a snapshot from a peer, because a new checkpoint must be newer than all known ones.
-        infos = whole
-        if let info = infos.first, let chain = chain(from: info) {
-            reader = CheckpointReader(chain, isOutline: isOutline, &disk)
+        if let info = infos.first {
+            reader = CheckpointReader(info, isOutline: isOutline, &disk)
         } else {
             reader = nil
             events.append(isOutline ? .checkpointOpened(shard, nil) : .checkpointLoaded(shard, nil))
@@ -157,10 +137,10 @@ struct ShardCheckpoints {
     }
 
     mutating func wasRead(_ result: DiskCompletion.Result, _ disk: inout DiskRequests, _ events: inout [LogEvent]) {
-        guard let outcome = reader?.take(result, cluster: cluster, &disk) else { return }
+        guard let info = reader?.info, let outcome = reader?.take(result, cluster: cluster, &disk) else { return }
         switch outcome {
         case .reading: break
-        case .damaged(let info):
+        case .damaged:
             let isOutline = reader?.isOutline ?? false
             events.append(.checkpointDamaged(shard, info.index))
             infos.removeAll { $0 == info }
@@ -195,7 +175,6 @@ struct ShardCheckpoints {
 
     mutating func distrust(_ index: LogIndex, _ disk: inout DiskRequests, _ events: inout [LogEvent]) {
         infos.removeAll { $0.index == index }
-        infos = whole
         // A later checkpoint may get the same file name. Close the old file, so that nobody continues to read it.
         disk.emit(.close(.checkpoint(shard, index)), .read, .ignore)
         events.append(.checkpointDamaged(shard, index))

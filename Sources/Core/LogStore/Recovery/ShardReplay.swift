@@ -244,7 +244,7 @@ struct ShardReplay {
         // the damage.
         if let trusted { tail.hard.commit = min(tail.hard.commit, trusted) }
         let hint = tail.hard.commit
-        if let checkpoint = checkpoints.whole.first {
+        if let checkpoint = checkpoints.infos.first {
             tail.hard.commit = max(hint, checkpoint.index)
             if checkpoint.index > tail.start.index { start(behind: checkpoint, hint) }
         }
@@ -273,14 +273,19 @@ struct ShardReplay {
             // The log ends before the checkpoint's entry, or has another entry there. So the checkpoint replaces the
             // log.
             if tail.last < start.index { RareEvent.checkpointAheadOfLog.happened() }
-            // A checkpoint without a predecessor may be a snapshot from a leader, in a term that is new to this
+            // A snapshot may come from a leader in a term that is new to this
             // replica. The replica promised nothing in that term before the snapshot was durable. So it enters the
             // term, and has no vote in it yet.
             //
-            // A checkpoint with a predecessor is the replica's own. The replica wrote it only after the log had these
+            // The replica wrote its own checkpoints only after the log had these
             // entries on disk. If the log does not have these entries now, votes may be lost too. So the hard state
             // keeps its lower term. Raft sees that the checkpoint has a later term, and the replica does not vote.
-            if checkpoint.previous == nil, checkpoint.term > tail.hard.term {
+            #if SUANPAN_MUTATIONS
+                let isSnapshot = checkpoint.isSnapshot || Mutation.active == .ownCheckpointIsSnapshot
+            #else
+                let isSnapshot = checkpoint.isSnapshot
+            #endif
+            if isSnapshot, checkpoint.term > tail.hard.term {
                 tail.hard.term = checkpoint.term
                 tail.hard.vote = nil
             }

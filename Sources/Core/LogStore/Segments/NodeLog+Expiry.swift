@@ -35,8 +35,8 @@ extension NodeLog {
                     let highest = info.highest[slot]
                     guard highest > .zero else { return true }
                     guard highest < keep[slot] else { return false }
-                    let whole = logs[slot].checkpoints.whole
-                    return whole.count >= 2 && highest <= whole[1].index
+                    let checkpoints = logs[slot].checkpoints.infos
+                    return checkpoints.count >= 2 && highest <= checkpoints[1].index
                 }
         }
         guard let through = unneeded.last?.number else { return }

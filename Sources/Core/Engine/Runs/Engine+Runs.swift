@@ -1,0 +1,84 @@
+import ClearingModel
+import DequeModule
+import Ledger
+import LogStore
+
+/// The ordinals up to which a replica's runs have become durable, and since when. As a leader, it takes the horizon
+/// from them.
+struct Horizons {
+    private var waiting = Deque<(ordinal: Ordinal, since: MonotonicTime)>()
+    /// The highest one that has waited for `horizonDelay`.
+    private(set) var due = Ordinal.zero
+
+    mutating func note(durable end: Ordinal, now: MonotonicTime, delay: MonotonicTime.Span) {
+        if end > waiting.last?.ordinal ?? due { waiting.append((end, now)) }
+        while let first = waiting.first, now - first.since >= delay { due = waiting.removeFirst().ordinal }
+    }
+}
+
+/// Lets the runs follow the ledgers, and gives them their share of the event loop.
+extension Engine {
+    /// Items that a node sorts into runs in a tick, and for each record that it applies. A slot is sorted five times in
+    /// its life. So the runs keep up with any load, and take about half a millisecond at a time otherwise.
+    private static let (itemsPerTick, itemsPerRecord) = (16_384, 8)
+
+    /// Call it in every tick, and after a ledger was replaced.
+    func updateRuns(of shard: ClearingShard) {
+        guard !shard.group.lacksState else { return }
+        runs.update(shard.ledger, now: now)
+        shard.areRunsBehind = shard.runBacklog >= Limits.runBacklog
+        shard.horizons.note(durable: runs.durableEnd(of: shard.shard), now: now, delay: configuration.horizonDelay)
+    }
+
+    func tickRuns() {
+        for event in runs.takeEvents() { report(event) }
+        runCopier.goOn(in: self)
+        for shard in groups.clearing { updateRuns(of: shard) }
+        runs.tick(now: now, random: &random)
+        let applied = Int(metrics.appliedRecords - runWork.appliedRecords)
+        runWork = (min(runWork.items, 0) + Self.itemsPerTick + Self.itemsPerRecord * applied, metrics.appliedRecords)
+        stepRuns()
+    }
+
+    /// Goes on with the items that this tick has left. Steps wait for the disk, so a tick alone would be too rare.
+    func stepRuns() {
+        guard runWork.items > 0 else { return }
+        let reserve = UInt64(configuration.logOptions.diskReserveBytes)
+        let room = isDiskFull ? 0 : max(freeBytes ?? 0, reserve) - reserve
+        runWork.items -= runs.step(items: runWork.items, now: now, room: room)
+    }
+
+    private func report(_ event: RunEvent) {
+        switch event {
+        case .damaged(let name, let reason):
+            emit(.runDamaged, of: name.shard, ["file": "\(FileName.run(name))", "reason": reason])
+        case .repaired(let name, let bytes):
+            emit(.runRepaired, of: name.shard, ["file": "\(FileName.run(name))", "fetched_bytes": "\(bytes)"])
+        case .notWritten(let name, let error):
+            emit(.runNotWritten, of: name.shard, ["file": "\(FileName.run(name))", "error": "\(error)"])
+        case .decidedTwice(let name, let ids):
+            // Stopping would not help: all replicas would stop at the same place for ever.
+            metrics.idsDecidedTwice += UInt64(ids)
+            emit(
+                .idDecidedTwice, of: name.shard,
+                ["file": "\(FileName.run(name))", "ids": "\(ids)", "action": "suanpan audit"])
+        }
+    }
+
+    /// Number of ordinals whose runs this node's replica of a shard lacks or has found damaged. 0 = it is whole.
+    package func missingRunRecords(of shard: ShardID) -> UInt64 { groups[shard]?.clearing?.missingRunRecords ?? 0 }
+
+    /// The connected nodes whose replicas of a shard say that they are whole.
+    func wholePeers(of group: Group) -> [NodeID] {
+        reachableMembers(of: group).filter { peer($0)?.isWhole(group.shard) == true }
+    }
+}
+
+extension ClearingShard {
+    func runs(_ kind: RunKind) -> RunSet { kind == .ids ? idRuns : refundRuns }
+
+    var missingRunRecords: UInt64 {
+        max(idRuns.missing(below: ledger.border), refundRuns.missing(below: ledger.border))
+    }
+    var runBacklog: Int { max(idRuns.backlog, refundRuns.backlog) }
+}

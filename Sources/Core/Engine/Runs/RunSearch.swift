@@ -1,0 +1,110 @@
+import ClearingModel
+import Ledger
+import LogStore
+
+/// What one request knows of the runs. The request is looked up from the beginning after every wait for the disk, and
+/// then searches only the runs that are new since. So it does not matter what the ledger has done meanwhile.
+struct RunSearch {
+    let shard: ClearingShard
+    /// Reads a page of every run in question, so that the time reveals nothing.
+    var isBlind = false
+    /// The horizon of the last look-up for facts.
+    var horizon: Ordinal?
+    /// Whether a run that may have one of the keys is missing or damaged.
+    fileprivate(set) var isUnreadable = false
+    /// The keys that need a read. The results of a look-up count only if there are none.
+    fileprivate var wanted: [(kind: RunKind, key: IndexKey, ordinals: Range<Ordinal>)] = []
+    /// The runs below this ordinal were searched, and have these of the request's keys.
+    fileprivate var searchedBelow = Ordinal.zero
+    fileprivate var found: [Key: IndexItem] = [:]
+
+    fileprivate struct Key: Hashable {
+        var kind: RunKind
+        var key: IndexKey
+    }
+
+    init(_ shard: ClearingShard, isBlind: Bool = false) {
+        self.shard = shard
+        self.isBlind = isBlind
+    }
+
+    var needsDisk: Bool { !wanted.isEmpty }
+
+    /// A `RunFinder`.
+    mutating func find(_ kind: RunKind, _ key: IndexKey, in ordinals: Range<Ordinal>) -> IndexItem? {
+        if searchedBelow < ordinals.upperBound {
+            let rest = max(ordinals.lowerBound, searchedBelow)..<ordinals.upperBound
+            switch shard.runs(kind).probe(key, in: rest, isBlind: isBlind) {
+            case .absent: break
+            case .needsRead: wanted.append((kind, key, rest))
+            case .unknown: isUnreadable = true
+            }
+        }
+        return found.isEmpty ? nil : found[Key(kind: kind, key: key)]
+    }
+}
+
+/// Reads the pages that searches need. The accounts take turns, key by key. So a client that sends only old ids delays
+/// the others by a few reads.
+final class PageReads {
+    private final class Job {
+        var search: RunSearch
+        let request: PendingRequest
+        let resume: (RunSearch, Engine) -> Void
+        var reading = 0
+
+        init(_ search: RunSearch, _ request: PendingRequest, resume: @escaping (RunSearch, Engine) -> Void) {
+            self.search = search
+            self.request = request
+            self.resume = resume
+        }
+    }
+
+    private var waiting = FairQueue<Account?, Job>()
+    /// Pages that are being read. One key may need a page of each run, so this may exceed `Limits.pageReads`.
+    private(set) var count = 0
+    private var isStarting = false
+
+    /// Reads what the search needs, and then calls `resume`, perhaps at once.
+    func read(
+        _ search: RunSearch, for request: PendingRequest, in engine: Engine,
+        resume: @escaping (RunSearch, Engine) -> Void
+    ) {
+        let job = Job(search, request, resume: resume)
+        job.search.searchedBelow = search.shard.ledger.border
+        waiting.join(job, of: request.account)
+        startReads(in: engine)
+    }
+
+    private func startReads(in engine: Engine) {
+        guard !isStarting else { return }
+        isStarting = true
+        defer { isStarting = false }
+        while count < Limits.pageReads, let job = waiting.next() {
+            // Nobody would get the reply.
+            if engine.connections[job.request.reply.connection] == nil { job.search.isUnreadable = true }
+            guard let (kind, key, ordinals) = job.search.wanted.popLast(), !job.search.isUnreadable else {
+                job.search.wanted = []
+                if job.reading == 0 { job.resume(job.search, engine) }
+                continue
+            }
+            if job.search.needsDisk { waiting.join(job, of: job.request.account) }
+            job.reading += 1
+            var pages = 0
+            pages = job.search.shard.runs(kind).find(key, in: ordinals, isBlind: job.search.isBlind) {
+                [unowned self, unowned engine] finding in
+                switch finding {
+                case .item(let item?): job.search.found[RunSearch.Key(kind: kind, key: key)] = item
+                case .item(nil): break
+                case .unreadable: job.search.isUnreadable = true
+                }
+                count -= pages
+                job.reading -= 1
+                if job.reading == 0, !job.search.needsDisk { job.resume(job.search, engine) }
+                startReads(in: engine)
+            }
+            count += pages
+            engine.metrics.pageReads += UInt64(pages)
+        }
+    }
+}

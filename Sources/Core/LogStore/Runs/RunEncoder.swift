@@ -1,0 +1,178 @@
+import ClearingModel
+import Ledger
+import Wire
+
+/// Turns outcomes and items into the blocks of a run. It keeps only the filter and the blocks that nobody has taken.
+final class RunEncoder {
+    private(set) var header: RunHeader
+    let filter: RunFilter
+    /// Blocks that are complete, with the number of the first one. The caller writes and removes them.
+    var output: [(block: Int, bytes: Slab)] = []
+    /// Number of slots with the same key as the slot before.
+    private(set) var repeatedKeys = 0
+
+    private let format: RunBlocks
+    private var outcomes: [UInt8] = []
+    private var nextOutcomeBlock = 1
+    private var nextFilterPiece = 0
+    /// The page that is being filled, its number, and its number of items.
+    private let page = UnsafeMutablePointer<UInt64>.allocate(capacity: RunBlocks.size / 8)
+    private var pageNumber: Int
+    private var pageCount = 0
+    /// Complete blocks that are not in `output` yet.
+    private var completed: [UInt8] = []
+
+    init(_ name: RunName, startDigest: UInt64, capacity: Int, filterBits: Int, cluster: ClusterID) {
+        let bitsPerBlock = RunFilter.linesPerBlock * 512
+        header = RunHeader(
+            name: name, startDigest: startDigest, capacity: capacity,
+            filterBlocks: (capacity * filterBits + bitsPerBlock - 1) / bitsPerBlock)
+        filter = RunFilter(header)
+        format = RunBlocks(name, cluster: cluster)
+        pageNumber = header.firstPage
+        page.initialize(repeating: 0, count: RunBlocks.size / 8)
+    }
+
+    deinit { page.deallocate() }
+
+    /// Adds the codes of the next ordinals. All of them come before the first item.
+    func add(outcomes codes: [UInt8], isLast: Bool) {
+        outcomes += codes
+        var rest = outcomes[...]
+        while rest.count >= RunBlocks.contentBytes || isLast && !rest.isEmpty {
+            let part = rest.prefix(RunBlocks.contentBytes)
+            part.withUnsafeBytes {
+                UnsafeMutableRawPointer(page + 2).copyMemory(from: $0.baseAddress!, byteCount: $0.count)
+            }
+            completeBlock(nextOutcomeBlock, count: part.count)
+            nextOutcomeBlock += 1
+            rest = rest.dropFirst(part.count)
+        }
+        outcomes = Array(rest)
+        flush(before: nextOutcomeBlock)
+    }
+
+    /// Adds items in any order. Their fingerprints are above those of all earlier calls.
+    func add(items unsorted: [UInt64]) {
+        let kind = header.name.kind
+        let (words, tagMask, perPage) = (kind.words, kind.tagMask, kind.itemsPerPage)
+        let (header, reader, page) = (header, filter.reader, page)
+        var (number, count, added) = (pageNumber, pageCount, 0)
+        let (firstPage, homePages) = (header.firstPage, UInt64(header.homePages))
+        Self.sorted(unsorted, kind).withUnsafeBufferPointer { items in
+            for at in stride(from: 0, to: items.count, by: words) {
+                let item = items.baseAddress! + at
+                let fingerprint = item[0]
+                if at + words < items.count, item[words] == fingerprint, (item[words + 1] ^ item[1]) & tagMask == 0 {
+                    // Of a row, the newest version stays. Of an id, look-ups find the older slot.
+                    if kind == .refunds { continue }
+                    repeatedKeys += 1
+                }
+                let home = firstPage &+ Int(truncatingIfNeeded: fingerprint.multipliedFullWidth(by: homePages).high)
+                while number < home || count == perPage {
+                    completeBlock(number, count: count)
+                    (number, count) = (number + 1, 0)
+                }
+                Self.copy(item, to: page + 2 + count &* words, words)
+                (count, added) = (count &+ 1, added &+ 1)
+                let (piece, offset) = reader.place(of: fingerprint)
+                let memory = reader.pieces[piece] ?? filter.memory(of: piece).baseAddress!
+                let line = (memory + offset).assumingMemoryBound(to: UInt64.self)
+                for word in 0..<8 { line[word] |= RunFilter.Reader.bit(of: fingerprint, word: word) }
+            }
+            if !items.isEmpty { completeFilter(before: reader.place(of: items[items.count - words]).piece) }
+        }
+        (pageNumber, pageCount) = (number, count)
+        self.header.count += added
+        flush(before: pageNumber)
+    }
+
+    func finish() {
+        while pageCount > 0 || pageNumber < header.firstPage + header.homePages {
+            completeBlock(pageNumber, count: pageCount)
+            (pageNumber, pageCount) = (pageNumber + 1, 0)
+        }
+        flush(before: pageNumber)
+        completeFilter(before: filter.pieceCount)
+        header.blocks = pageNumber
+        output.append((0, header.encoded(format)))
+    }
+
+    private func completeBlock(_ number: Int, count: Int) {
+        format.seal(page, number: number, count: count)
+        completed.append(contentsOf: UnsafeRawBufferPointer(start: page, count: RunBlocks.size))
+        page.update(repeating: 0, count: RunBlocks.size / 8)
+    }
+
+    private func flush(before next: Int) {
+        guard !completed.isEmpty else { return }
+        output.append((next - completed.count / RunBlocks.size, Slab(completed)))
+        completed.removeAll(keepingCapacity: true)
+    }
+
+    private func completeFilter(before end: Int) {
+        while nextFilterPiece < end {
+            let (memory, blocks) = (filter.memory(of: nextFilterPiece), filter.blocks(of: nextFilterPiece))
+            for (position, number) in blocks.enumerated() {
+                format.seal(memory.baseAddress! + position * RunBlocks.size, number: number)
+            }
+            output.append((blocks.lowerBound, Slab(copying: UnsafeRawBufferPointer(memory))))
+            nextFilterPiece += 1
+        }
+    }
+
+    // MARK: Sorting
+
+    @inline(__always)
+    static func copy(_ item: UnsafePointer<UInt64>, to target: UnsafeMutablePointer<UInt64>, _ words: Int) {
+        (target[0], target[1]) = (item[0], item[1])
+        if words == 4 { (target[2], target[3]) = (item[2], item[3]) }
+    }
+
+    /// Sorts by fingerprint, tag and ordinal. Fingerprints are spread evenly, so a counting sort leaves few items in
+    /// each bucket, and an insertion sort does the rest. O(items).
+    private static func sorted(_ items: [UInt64], _ kind: RunKind) -> [UInt64] {
+        let (words, count) = (kind.words, items.count / kind.words)
+        var order = kind.tagMask | (Ordinal.count - 1)
+        #if SUANPAN_MUTATIONS
+            // Without the ordinal, and from back to front, the oldest version comes last.
+            let isReversed = Mutation.active == .olderRowWins && kind == .refunds
+        #else
+            let isReversed = false
+        #endif
+        if isReversed { order = kind.tagMask }
+        guard count > 1 else { return items }
+        return items.withUnsafeBufferPointer { buffer in
+            let source = buffer.baseAddress!
+            var (lowest, highest) = (UInt64.max, UInt64(0))
+            for at in 0..<count {
+                (lowest, highest) = (min(lowest, source[at &* words]), max(highest, source[at &* words]))
+            }
+            let shift = UInt64(max(0, count.leadingZeroBitCount - (highest - lowest).leadingZeroBitCount))
+            let ends = UnsafeMutableBufferPointer<UInt32>.allocate(capacity: Int((highest - lowest) >> shift) + 2)
+            defer { ends.deallocate() }
+            ends.initialize(repeating: 0)
+            @inline(__always)
+            func bucket(_ at: Int) -> Int { Int(truncatingIfNeeded: (source[at &* words] &- lowest) &>> shift) }
+            for at in 0..<count { ends[bucket(at) &+ 1] &+= 1 }
+            for at in 1..<ends.count { ends[at] &+= ends[at &- 1] }
+            return Array(unsafeUninitializedCapacity: items.count) { buffer, filled in
+                let target = buffer.baseAddress!
+                filled = items.count
+                for step in 0..<count {
+                    let at = isReversed ? count - 1 - step : step
+                    copy(source + at &* words, to: target + Int(ends[bucket(at)]) &* words, words)
+                    ends[bucket(at)] &+= 1
+                }
+                for at in 1..<count {
+                    var (item, before) = (target + at &* words, target + (at &- 1) &* words)
+                    while before[0] >= item[0], before[0] > item[0] || before[1] & order > item[1] & order {
+                        for word in 0..<words { (item[word], before[word]) = (before[word], item[word]) }
+                        if before == target { break }
+                        (item, before) = (before, before - words)
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,259 @@
+import ClearingModel
+import Ledger
+
+/// The runs of one shard and one kind. It decides which of them count, and which to write, merge and remove.
+///
+/// Runs are aligned, so two of them either lie apart, or one contains the other.
+package final class RunSet {
+    /// What of the ledger decides which runs are needed.
+    private struct Position: Equatable {
+        /// Runs that end here or earlier have expired. Those that end at `firstFiltered` or earlier need no filter.
+        var firstKept = Ordinal.zero
+        var firstFiltered = Ordinal.zero
+        /// The end of the last full memtable.
+        var end = Ordinal.zero
+    }
+
+    /// The ordinals for which look-ups use one run.
+    struct Span {
+        var from: UInt64
+        var to: UInt64
+        /// A position in `searched`; −1 = this replica has no run there.
+        var run: Int
+        var filter: RunFilter.Reader?
+        var isEmpty: Bool
+    }
+
+    let shard: ShardID
+    let kind: RunKind
+    let disk: RunDisk
+    private let options: RunStore.Options
+    private let runRecords: Int
+    /// All runs, also those beyond the ledger: they count when the replay has reached their end.
+    private(set) var runs: [Run] = []
+    private var position = Position()
+    private var isChanged = true
+    /// The sound runs that count, and the kept ordinals that they do not cover. Both ascend.
+    private(set) var sound: [Run] = []
+    private var gaps: [Range<Ordinal>] = []
+    /// They cover the kept ordinals up to `end`, the newest first.
+    private(set) var spans: [Span] = []
+    private(set) var searched: [Run] = []
+    /// For each level, the run that is being written, and when the next may begin after a failure.
+    private var builds: [(build: RunBuild?, after: MonotonicTime)]
+    /// Groups of runs that can be merged, by the level of the result.
+    private var groups: [[[Run]]]
+    private var unwritten: [(memtable: Memtable, name: RunName)] = []
+    /// Whether a filter may have pieces that are not loaded.
+    var lacksFilters = false
+
+    init(_ shard: ShardID, _ kind: RunKind, runRecords: Int, options: RunStore.Options, disk: RunDisk) {
+        self.shard = shard
+        self.kind = kind
+        self.runRecords = runRecords
+        self.options = options
+        self.disk = disk
+        groups = Array(repeating: [], count: options.levels)
+        builds = Array(repeating: (nil, MonotonicTime(0)), count: options.levels)
+    }
+
+    var end: Ordinal { position.end }
+    var isBuilding: Bool { builds.contains { $0.build != nil } }
+    /// Number of memtables, or of runs of one level, that wait to be written or merged.
+    package var backlog: Int { max(unwritten.count, groups.map(\.count).max().map { $0 * options.fanIn } ?? 0) }
+    package var count: Int { sound.count }
+    package var diskBytes: UInt64 { runs.reduce(0) { $0 + ($1.header?.bytes ?? 0) } }
+    package var filterBytes: Int { runs.reduce(0) { $0 + ($1.filter?.byteCount ?? 0) } }
+    package var soundNames: [RunName] { sound.map(\.name) }
+    /// The runs of which a peer can get blocks.
+    package var offeredNames: [RunName] { runs.filter { $0.header != nil && $0.name.to <= end }.map(\.name) }
+
+    /// Every memtable below this ordinal is in a durable run, or has expired.
+    package var durableEnd: Ordinal { unwritten.first?.name.from ?? end }
+
+    /// Number of kept ordinals below the border that no sound run covers.
+    package func missing(below border: Ordinal) -> UInt64 {
+        gaps.reduce(0) { $0 + min($1.upperBound, border).rawValue - min($1.lowerBound, border).rawValue }
+    }
+
+    /// The level of a run; `nil` if no level has such a run.
+    private func level(of name: RunName) -> Int? {
+        (0..<options.levels).first { name.span == span(ofLevel: $0) && name.from.rawValue % UInt64(name.span) == 0 }
+    }
+
+    private func span(ofLevel level: Int) -> Int { (0..<level).reduce(runRecords) { span, _ in span * options.fanIn } }
+
+    /// Adds a run, in place of one with the same name.
+    func add(_ run: Run) {
+        guard level(of: run.name) != nil else { return }
+        for old in runs where old.name == run.name { old.isRetired = true }
+        runs.removeAll(where: \.isRetired)
+        runs.append(run)
+        isChanged = true
+    }
+
+    /// Notes the runs of a peer that would fill a gap. They are repaired like runs of which every block is damaged.
+    package func adopt(_ names: [RunName]) {
+        let known = Set(runs.map(\.name))
+        for name in names where name.shard == shard && name.kind == kind && name.to <= end && !known.contains(name) {
+            if gaps.contains(where: { $0.overlaps(name.ordinals) }) { add(Run(name, cluster: disk.cluster)) }
+        }
+    }
+
+    /// A run has become sound, or is not sound any more.
+    func noteChange() { isChanged = true }
+
+    // MARK: Which runs count
+
+    /// Follows the ledger, and takes over the runs that have become durable. O(1) if nothing has changed.
+    func update(_ ledger: ShardLedger, now: MonotonicTime) {
+        for level in builds.indices {
+            guard let build = builds[level].build else { continue }
+            switch build.state {
+            case .writing, .finishing: continue
+            case .failed: builds[level].after = now + .seconds(1)
+            case .durable(let run):
+                add(run)
+                if level > 0 { RareEvent.runsMerged.happened() }
+                if build.encoder.repeatedKeys > 0 {
+                    disk.events.append(.decidedTwice(run.name, ids: build.encoder.repeatedKeys))
+                }
+            }
+            builds[level].build = nil
+        }
+        let memtables = ledger.memtables
+        let current = Position(
+            firstKept: ledger.firstKept(kind), firstFiltered: kind == .ids ? ledger.firstOfOpenDays : .zero,
+            end: memtables[memtables.count - 1].from)
+        guard isChanged || current != position else { return }
+        (position, isChanged) = (current, false)
+        select(digests: Dictionary(uniqueKeysWithValues: memtables.map { ($0.from, $0.startDigest) }))
+        unwritten = memtables.dropLast().map {
+            ($0, RunName(kind, shard, $0.from..<$0.from + runRecords, digest: $0.digest))
+        }
+        .filter { _, name in gaps.contains { $0.overlaps(name.ordinals) } }
+        findGroups()
+        findSpans()
+    }
+
+    /// Removes the runs that have expired, belong to another history, or add nothing to the others.
+    ///
+    /// - Parameter digests: the digests of the index that the ledger knows. Each run that fits adds the one at its start.
+    private func select(digests: [Ordinal: UInt64]) {
+        var digests = digests
+        runs.sort { ($1.name.to, $0.name.from, $0.name.digest) < ($0.name.to, $1.name.from, $1.name.digest) }
+        (sound, gaps) = ([], [])
+        var covered = end
+        for run in runs where run.name.to <= end {
+            let (name, digest) = (run.name, digests[run.name.to])
+            if name.to <= position.firstKept || digest ?? name.digest != name.digest || name.to > covered {
+                retire(run)
+                continue
+            }
+            if digest != nil, let header = run.header { digests[name.from] = header.startDigest }
+            guard run.isSound else { continue }
+            if name.to < covered { gaps.append(name.to..<covered) }
+            sound.append(run)
+            covered = name.from
+        }
+        if position.firstKept < covered { gaps.append(position.firstKept..<covered) }
+        sound.reverse()
+        gaps.reverse()
+        for run in runs where !run.isSound && !run.isRetired && run.name.to <= end {
+            if !gaps.contains(where: { $0.overlaps(run.name.ordinals) }) { retire(run) }
+        }
+        runs.removeAll(where: \.isRetired)
+    }
+
+    private func retire(_ run: Run) {
+        run.isRetired = true
+        disk.perform(.remove(.run(run.name)))
+    }
+
+    private func findSpans() {
+        (spans, searched) = ([], [])
+        func add(_ run: Run?, _ ordinals: Range<Ordinal>) {
+            if let run, let header = run.header {
+                if run.name.to <= position.firstFiltered { run.filter = nil }
+                if run.name.to > position.firstFiltered, run.filter == nil {
+                    run.filter = RunFilter(header)
+                    run.filter!.unloaded = Array(0..<run.filter!.pieceCount)
+                }
+                searched.append(run)
+            }
+            spans.append(
+                Span(
+                    from: ordinals.lowerBound.rawValue, to: ordinals.upperBound.rawValue,
+                    run: run == nil ? -1 : searched.count - 1, filter: run?.filter?.reader,
+                    isEmpty: run?.header?.count == 0))
+        }
+        for run in sound { add(run, run.name.ordinals) }
+        for gap in gaps {
+            var to = gap.upperBound
+            while to > gap.lowerBound {
+                let below = runs.filter { !$0.isSound && $0.header != nil && $0.name.to <= end && $0.name.from < to }
+                let run = below.first { $0.name.to >= to }
+                let from = max(gap.lowerBound, run?.name.from ?? below.map(\.name.to).max() ?? .zero)
+                add(run, from..<to)
+                to = from
+            }
+        }
+        spans.sort { $0.from > $1.from }
+        lacksFilters = true
+    }
+
+    // MARK: Writing and merging
+
+    private func findGroups() {
+        groups = Array(repeating: [], count: options.levels)
+        for first in sound.indices.dropLast(options.fanIn - 1) {
+            let (name, group) = (sound[first].name, sound[first..<first + options.fanIn])
+            guard name.from.rawValue % UInt64(name.span * options.fanIn) == 0,
+                zip(group, 0...).allSatisfy({ $0.name.from == name.from + $1 * name.span && $0.name.span == name.span }
+                ),
+                let level = level(of: name), level + 1 < options.levels
+            else { continue }
+            groups[level + 1].append(Array(group))
+        }
+    }
+
+    /// Begins what is due, and takes one step for each level. Returns about how many items were handled.
+    ///
+    /// - Parameter room: the free bytes that merges may use. Memtables are written in any case.
+    func step(now: MonotonicTime, room: UInt64) -> Int {
+        var work = 0
+        for level in builds.indices {
+            if builds[level].build == nil, now >= builds[level].after {
+                builds[level].build = level == 0 ? writeMemtable() : merge(into: level, room: room)
+            }
+            if level > 0, room == 0 { builds[level].build?.abandon() }
+            work += builds[level].build?.step() ?? 0
+        }
+        return work
+    }
+
+    private func writeMemtable() -> RunBuild? {
+        guard let (memtable, name) = unwritten.first else { return nil }
+        let source = MemtableSource(memtable, name)
+        return build(name, startDigest: memtable.startDigest, capacity: source.count, from: source)
+    }
+
+    private func merge(into level: Int, room: UInt64) -> RunBuild? {
+        guard let group = groups[level].first, let last = group.last?.name else { return nil }
+        let headers = group.compactMap(\.header)
+        guard headers.reduce(0, { $0 + $1.bytes }) < room else { return nil }
+        let name = RunName(kind, shard, group[0].name.from..<last.to, digest: last.digest)
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .removeInputsEarly { disk.perform(.remove(.run(last))) }
+        #endif
+        return build(
+            name, startDigest: headers[0].startDigest, capacity: headers.reduce(0) { $0 + $1.count },
+            from: MergeSource(group, disk: disk))
+    }
+
+    private func build(_ name: RunName, startDigest: UInt64, capacity: Int, from source: any RunSource) -> RunBuild {
+        let encoder = RunEncoder(
+            name, startDigest: startDigest, capacity: capacity, filterBits: options.filterBits, cluster: disk.cluster)
+        return RunBuild(encoder, from: source, disk: disk)
+    }
+}

@@ -1,0 +1,239 @@
+import ClearingModel
+import Ledger
+import Wire
+
+/// The runs of a node, for all its shards (docs/internals/decisions/0034-runs.md). Like the log, it never touches the
+/// disk itself: it emits disk operations and takes their results.
+///
+/// ```
+///  memtable ──▶ RunBuild ──▶ run ──▶ RunBuild merges 8 ──▶ run ──▶ … ──▶ removed with its last day
+///                             │ a look-up, a merge or the scrubber finds damage
+///  a peer's name ──▶ RunRepair ◀┘
+/// ```
+package final class RunStore {
+    /// Tests use smaller ones. All replicas of a shard need the same, but for the scrubber's.
+    package struct Options: Hashable, Sendable {
+        package var fanIn = Limits.runFanIn
+        package var levels = Limits.runLevels
+        package var filterBits = Limits.filterBits
+        package var scrubPeriod = Limits.scrubPeriod
+        package init() {}
+    }
+
+    private static let filterReads = 8
+    /// The scrubber reads so many blocks at a time, and at least this often.
+    private static let (scrubBlocks, longestScrubPause) = (64, MonotonicTime.Span.seconds(10))
+    private static let filterCheckPause = MonotonicTime.Span.milliseconds(20)
+
+    private let disk: RunDisk
+    private let options: Options
+    /// Two for each shard.
+    private let sets: [RunSet]
+    private let slots: ShardSlots
+    private var nextSet = 0
+    private var filterReadCount = 0
+    private var scrub: (run: Run?, block: Int, due: MonotonicTime?) = (nil, 0, MonotonicTime(0))
+    private var filterCheck = (position: 0, due: MonotonicTime(0))
+    /// The repair that is in progress.
+    package private(set) var repair: RunRepair?
+
+    /// - Parameter shards: the clearing shards that have a replica on this node.
+    package init(cluster: ClusterID, shards: [ShardID], runRecords: Int, options: Options) {
+        precondition(options.fanIn >= 2 && options.levels >= 1 && options.filterBits >= 1, "run options")
+        let disk = RunDisk(cluster: cluster)
+        self.disk = disk
+        self.options = options
+        slots = ShardSlots(shards)
+        sets = shards.flatMap { shard in
+            RunKind.allCases.map { RunSet(shard, $0, runRecords: runRecords, options: options, disk: disk) }
+        }
+    }
+
+    /// The waiting closures refer to the disk.
+    deinit { disk.waiting = [:] }
+
+    package func set(_ kind: RunKind, of shard: ShardID) -> RunSet? {
+        slots[shard].map { sets[2 * $0 + (kind == .ids ? 0 : 1)] }
+    }
+
+    /// Whether steps are due soon.
+    package var isBuilding: Bool { sets.contains(where: \.isBuilding) }
+
+    // MARK: Operations and events
+
+    package func drain(to ops: inout [DiskOperation]) {
+        guard !disk.operations.isEmpty else { return }
+        ops += disk.operations
+        disk.operations.removeAll(keepingCapacity: true)
+    }
+
+    package func takeEvents() -> [RunEvent] {
+        let events = disk.events
+        disk.events = []
+        for event in events {
+            if case .damaged(let name, _) = event { set(name.kind, of: name.shard)?.noteChange() }
+        }
+        return events
+    }
+
+    /// Takes the result of an operation. Returns `false` if the operation is the log's.
+    package func complete(_ completion: DiskCompletion) -> Bool {
+        guard completion.id >= RunDisk.firstID else { return false }
+        guard let then = disk.waiting.removeValue(forKey: completion.id) else {
+            preconditionFailure("operation \(completion.id) completed twice, or was never emitted")
+        }
+        then(completion.result)
+        return true
+    }
+
+    /// Reads the headers of all runs, and removes half-written ones. Call it after the log has recovered: the directory
+    /// is then this node's, and its names are durable. `then` gets an error if the files cannot be listed.
+    package func open(then: @escaping (DiskError?) -> Void) {
+        disk.perform(.list) { [unowned self] result in
+            if case .failed(let error) = result { return then(error) }
+            guard case .names(let files) = result else { preconditionFailure("a list has names") }
+            for file in files {
+                if case .runTemporary = file.name { disk.perform(.remove(file.name)) }
+                if case .run(let name) = file.name { open(name, size: file.size) }
+            }
+            // The operations of a lane complete in order.
+            disk.perform(.close(.identity)) { _ in then(nil) }
+        }
+    }
+
+    private func open(_ name: RunName, size: UInt64) {
+        guard let set = set(name.kind, of: name.shard) else { return }
+        disk.readUnchecked(0..<1, of: name, .runs) { [unowned self] slab in
+            let run = Run(name, cluster: disk.cluster)
+            (run.header, run.isSound) = (RunHeader(slab.bytes, of: name, run.format), true)
+            if run.header?.bytes ?? .max > size { disk.distrust(run, "its header is wrong, or it is too short") }
+            set.add(run)
+        }
+    }
+
+    // MARK: Work
+
+    /// Follows a ledger, and lets it forget the memtables that are in durable runs. O(1) if nothing has changed.
+    package func update(_ ledger: ShardLedger, now: MonotonicTime) {
+        guard let slot = slots[ledger.shard] else { return }
+        sets[2 * slot].update(ledger, now: now)
+        sets[2 * slot + 1].update(ledger, now: now)
+        let end = durableEnd(of: ledger.shard)
+        if min(end, ledger.horizon) > ledger.border { ledger.release(below: end) }
+    }
+
+    /// Every memtable of the shard below this ordinal is in durable runs.
+    package func durableEnd(of shard: ShardID) -> Ordinal {
+        guard let slot = slots[shard] else { return .zero }
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .horizonBeforeDurable { return sets[2 * slot].end }
+        #endif
+        return min(sets[2 * slot].durableEnd, sets[2 * slot + 1].durableEnd)
+    }
+
+    /// Writes and merges runs, until about `items` are handled or all wait for the disk. Returns how many were handled.
+    ///
+    /// - Parameter room: the free bytes that merges may use.
+    package func step(items: Int, now: MonotonicTime, room: UInt64) -> Int {
+        var (done, idle) = (0, 0)
+        while done < items, idle < sets.count {
+            nextSet = (nextSet + 1) % sets.count
+            let work = sets[nextSet].step(now: now, room: room)
+            (done, idle) = (done + work, work > 0 ? 0 : idle + 1)
+        }
+        return done
+    }
+
+    /// Loads filters, checks those in memory, and scrubs the files. Call it in every tick.
+    package func tick(now: MonotonicTime, random: inout SeededRandom) {
+        loadFilters()
+        if now >= filterCheck.due { checkFilter(now: now) }
+        if now >= scrub.due ?? MonotonicTime(.max) { scrubOn(now: now, &random) }
+    }
+
+    private func loadFilters() {
+        for set in sets where set.lacksFilters {
+            for run in set.sound.reversed() {
+                while let filter = run.filter, let piece = filter.unloaded.last {
+                    guard filterReadCount < Self.filterReads else { return }
+                    filter.unloaded.removeLast()
+                    filterReadCount += 1
+                    disk.read(filter.blocks(of: piece), of: run, .runs) { [unowned self] bytes in
+                        filterReadCount -= 1
+                        guard let bytes else { return filter.unloaded.append(piece) }
+                        filter.memory(of: piece).copyMemory(from: bytes)
+                        loadFilters()
+                    }
+                }
+            }
+            set.lacksFilters = false
+        }
+    }
+
+    /// Replicas trust their leader's "not found", so a filter must not change unnoticed. This checks one piece.
+    private func checkFilter(now: MonotonicTime) {
+        filterCheck.due = now + Self.filterCheckPause
+        var piece = filterCheck.position
+        filterCheck.position += 1
+        for set in sets {
+            for run in set.searched {
+                guard let filter = run.filter else { continue }
+                if piece < filter.pieceCount {
+                    filter.verify(piece, run.format)
+                    return set.lacksFilters = set.lacksFilters || !filter.unloaded.isEmpty
+                }
+                piece -= filter.pieceCount
+            }
+        }
+        filterCheck = (0, now + .seconds(1))
+    }
+
+    /// Reads the next blocks. The first run is a random one, so that restarts do not keep any run from being read.
+    private func scrubOn(now: MonotonicTime, _ random: inout SeededRandom) {
+        let runs = sets.flatMap(\.sound)
+        scrub.due = now + min(Self.longestScrubPause, options.scrubPeriod)
+        guard !runs.isEmpty else { return }
+        var position = runs.firstIndex { $0 === scrub.run }
+        if position == nil || scrub.block >= scrub.run?.header?.blocks ?? 0 {
+            position = position.map { ($0 + 1) % runs.count } ?? Int(random.below(UInt64(runs.count)))
+            (scrub.run, scrub.block) = (runs[position!], 0)
+        }
+        guard let run = scrub.run, let header = run.header else { return }
+        let blocks = (scrub.block..<header.blocks).prefix(Self.scrubBlocks)
+        let reads = runs.reduce(0) { $0 + (($1.header?.blocks ?? 0) + Self.scrubBlocks - 1) / Self.scrubBlocks }
+        let pause = MonotonicTime.Span(nanoseconds: options.scrubPeriod.nanoseconds / UInt64(reads))
+        (scrub.block, scrub.due) = (blocks.upperBound, nil)
+        // A file that stays open can be read after somebody has removed it.
+        if blocks.lowerBound == 0 { disk.perform(.close(.run(run.name))) }
+        disk.read(blocks, of: run, .runs) { [unowned self] _ in scrub.due = now + min(pause, Self.longestScrubPause) }
+    }
+
+    // MARK: Repairs
+
+    /// Ends a repair that is over, and begins the next one that is due. The newest runs come first.
+    package func continueRepairs(now: MonotonicTime) {
+        if let ended = repair {
+            guard ended.isOver else { return }
+            // A run that cannot be repaired must not keep the disk busy.
+            ended.run.repairAfter = now + .seconds(1) + .milliseconds(UInt64(ended.ownBlocks / 2))
+            set(ended.name.kind, of: ended.name.shard)?.noteChange()
+            repair = nil
+        }
+        for set in sets where set.runs.count > set.count {
+            guard let run = set.runs.first(where: { !$0.isSound && $0.name.to <= set.end && $0.repairAfter <= now })
+            else { continue }
+            return repair = RunRepair(run, disk: disk)
+        }
+    }
+
+    /// Reads blocks for a peer, which checks them. `then` gets no bytes if this replica does not have the run.
+    package func read(_ blocks: Range<Int>, of name: RunName, then: @escaping (Slab) -> Void) {
+        guard let run = set(name.kind, of: name.shard)?.runs.first(where: { $0.name == name }), let header = run.header,
+            blocks.upperBound <= header.blocks
+        else { return then(.empty) }
+        disk.readUnchecked(blocks, of: name, .runs) { [unowned self] slab in
+            if !run.format.areIntact(blocks, in: slab.bytes) { disk.distrust(run, "blocks for a peer are wrong") }
+            then(slab)
+        }
+    }
+}
