@@ -96,7 +96,9 @@ struct HorizonTests {
         #expect(driver.ledger.outcomes(Ordinal(7)..<Ordinal(8)) == nil)
     }
 
-    @Test("ordinals have 48 bits in slots, rows, facts and checkpoints", arguments: [1 << 40 - 8, Ordinal.count - 64])
+    @Test(
+        "ordinals have 48 bits in slots, rows, facts and checkpoints",
+        arguments: [UInt64(1) << 40 - 8, Ordinal.count - 64])
     func largeOrdinals(first: UInt64) throws {
         // The records before are written into the checkpoint: its next ordinal, its horizon and its memtable.
         let content = driver.ledger.encodeCheckpoint()
