@@ -37,6 +37,7 @@ final class RunDisk {
     static let firstID: UInt64 = 1 << 63
 
     let cluster: ClusterID
+    let filterMemory = FilterMemory()
     var operations: [DiskOperation] = []
     var events: [RunEvent] = []
     var waiting: [UInt64: (DiskCompletion.Result) -> Void] = [:]

@@ -22,13 +22,13 @@ final class RunEncoder {
     /// Complete blocks that are not in `output` yet.
     private var completed: [UInt8] = []
 
-    init(_ name: RunName, startDigest: UInt64, capacity: Int, filterBits: Int, cluster: ClusterID) {
+    init(_ name: RunName, startDigest: UInt64, capacity: Int, filterBits: Int, disk: RunDisk) {
         let bitsPerBlock = RunFilter.linesPerBlock * 512
         header = RunHeader(
             name: name, startDigest: startDigest, capacity: capacity,
             filterBlocks: (capacity * filterBits + bitsPerBlock - 1) / bitsPerBlock)
-        filter = RunFilter(header)
-        format = RunBlocks(name, cluster: cluster)
+        filter = RunFilter(header, disk.filterMemory)
+        format = RunBlocks(name, cluster: disk.cluster)
         pageNumber = header.firstPage
         page.initialize(repeating: 0, count: RunBlocks.size / 8)
     }

@@ -1,3 +1,35 @@
+import Glibc
+
+/// The memory of filters. Whole pieces come straight from the system, and go back a few in each tick. A day's filters
+/// have gigabytes: `malloc` would keep them, and returning them at once would stall the event loop.
+final class FilterMemory {
+    private static let pieceBytes = RunFilter.blocksPerPiece * RunBlocks.size
+
+    private var unused: [UnsafeMutableRawPointer] = []
+
+    deinit { giveBack(pieces: .max) }
+
+    /// The bytes are zero.
+    func allocate(_ count: Int) -> UnsafeMutableRawPointer {
+        guard count == Self.pieceBytes else {
+            let memory = UnsafeMutableRawPointer.allocate(byteCount: count, alignment: 64)
+            memory.initializeMemory(as: UInt8.self, repeating: 0, count: count)
+            return memory
+        }
+        let memory = mmap(nil, count, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0)
+        guard let memory, memory != MAP_FAILED else { fatalError("no memory is left for the filter of a run") }
+        return memory
+    }
+
+    func release(_ memory: UnsafeMutableRawBufferPointer) {
+        if memory.count == Self.pieceBytes { unused.append(memory.baseAddress!) } else { memory.deallocate() }
+    }
+
+    func giveBack(pieces: Int) {
+        for _ in 0..<min(pieces, unused.count) { munmap(unused.removeLast(), Self.pieceBytes) }
+    }
+}
+
 /// The Bloom filter of a run, in memory as on disk. A key has one bit in each word of one cache line (Putze, Sanders
 /// and Singler, "Cache-, hash- and space-efficient Bloom filters", WEA 2007). The line follows from the top bits of the
 /// fingerprint, so a run's items fill the filter from front to back.
@@ -47,8 +79,10 @@ final class RunFilter {
     /// The pieces that are neither in memory nor being read.
     var unloaded: [Int] = []
     private(set) var byteCount = 0
+    private let allocator: FilterMemory
 
-    init(_ header: RunHeader) {
+    init(_ header: RunHeader, _ allocator: FilterMemory) {
+        self.allocator = allocator
         blocks = header.firstFilterBlock..<header.firstPage
         pieceCount = (blocks.count + Self.blocksPerPiece - 1) / Self.blocksPerPiece
         reader = Reader(pieces: .allocate(capacity: pieceCount), lines: UInt64(blocks.count * Self.linesPerBlock))
@@ -56,7 +90,7 @@ final class RunFilter {
     }
 
     deinit {
-        for piece in 0..<pieceCount { reader.pieces[piece]?.deallocate() }
+        for piece in 0..<pieceCount where reader.pieces[piece] != nil { allocator.release(memory(of: piece)) }
         reader.pieces.deallocate()
     }
 
@@ -68,8 +102,7 @@ final class RunFilter {
     func memory(of piece: Int) -> UnsafeMutableRawBufferPointer {
         let count = blocks(of: piece).count * RunBlocks.size
         if reader.pieces[piece] == nil {
-            reader.pieces[piece] = .allocate(byteCount: count, alignment: 64)
-            reader.pieces[piece]?.initializeMemory(as: UInt8.self, repeating: 0, count: count)
+            reader.pieces[piece] = allocator.allocate(count)
             byteCount += count
         }
         return UnsafeMutableRawBufferPointer(start: reader.pieces[piece], count: count)
@@ -81,7 +114,7 @@ final class RunFilter {
         let memory = memory(of: piece)
         if format.areIntact(blocks(of: piece), in: UnsafeRawBufferPointer(memory)) { return }
         byteCount -= memory.count
-        memory.deallocate()
+        allocator.release(memory)
         reader.pieces[piece] = nil
         unloaded.append(piece)
     }

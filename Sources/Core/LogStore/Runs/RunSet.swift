@@ -176,7 +176,7 @@ package final class RunSet {
             if let run, let header = run.header {
                 if run.name.to <= position.firstFiltered { run.filter = nil }
                 if run.name.to > position.firstFiltered, run.filter == nil {
-                    run.filter = RunFilter(header)
+                    run.filter = RunFilter(header, disk.filterMemory)
                     run.filter!.unloaded = Array(0..<run.filter!.pieceCount)
                 }
                 searched.append(run)
@@ -253,7 +253,7 @@ package final class RunSet {
 
     private func build(_ name: RunName, startDigest: UInt64, capacity: Int, from source: any RunSource) -> RunBuild {
         let encoder = RunEncoder(
-            name, startDigest: startDigest, capacity: capacity, filterBits: options.filterBits, cluster: disk.cluster)
+            name, startDigest: startDigest, capacity: capacity, filterBits: options.filterBits, disk: disk)
         return RunBuild(encoder, from: source, disk: disk)
     }
 }

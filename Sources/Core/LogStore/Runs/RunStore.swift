@@ -147,6 +147,7 @@ package final class RunStore {
     /// Loads filters, checks those in memory, and scrubs the files. Call it in every tick.
     package func tick(now: MonotonicTime, random: inout SeededRandom) {
         loadFilters()
+        disk.filterMemory.giveBack(pieces: 32)
         if now >= filterCheck.due { checkFilter(now: now) }
         if now >= scrub.due ?? MonotonicTime(.max) { scrubOn(now: now, &random) }
     }

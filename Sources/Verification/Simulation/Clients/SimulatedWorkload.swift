@@ -3,22 +3,26 @@ import Client
 import DequeModule
 import Wire
 
-/// The last records of some sort.
+/// The last records of some sort, and some older ones.
 struct LatestRecords {
     private var list: [Instruction] = []
     private var next = 0
+    private var older: [Instruction] = []
     private static let kept = 256
 
     mutating func add(_ instruction: Instruction) {
         if list.count < Self.kept {
             list.append(instruction)
         } else {
+            if next % 8 == 0 { older.append(list[next]) }
             list[next] = instruction
             next = (next + 1) % Self.kept
         }
     }
 
-    func recall(_ random: inout SeededRandom) -> Instruction? { list.isEmpty ? nil : random.pick(list) }
+    func recall(_ random: inout SeededRandom) -> Instruction? {
+        list.isEmpty ? nil : random.pick(!older.isEmpty && random.oneIn(4) ? older : list)
+    }
 
     var newest: Instruction? { list.isEmpty ? nil : list[(next + list.count - 1) % list.count] }
 }
@@ -234,8 +238,15 @@ struct SimulatedWorkload {
 
     mutating func newID(debtor: ParticipantID, instructing: ParticipantID, day: BusinessDay) -> TransactionID {
         defer { nextSequence += 1 }
+        let number =
+            switch parameters.sequences {
+            case .ascending: nextSequence
+            case .shuffled: nextSequence ^ 0x2B7
+            // An odd factor gives each number another one.
+            case .random: nextSequence &* 0x9E37_79B1 & 0xFFFF_FFFF
+            }
         return TransactionID(
-            debtor: debtor, instructing: instructing, day: day, sequence: nextSequence << 8 | UInt64(client))
+            debtor: debtor, instructing: instructing, day: day, sequence: number << 8 | UInt64(client))
     }
 
     /// Often the debtor's bank authorises, and sometimes the creditor's side.

@@ -32,11 +32,15 @@ struct DiskLane {
     /// The process knows of the operations in `ended`.
     mutating func observed() { ended.removeAll(keepingCapacity: true) }
 
+    /// One for each lane.
+    static let all = Array(repeating: DiskLane(), count: 4)
+
     static func index(of lane: DiskOperation.Lane) -> Int {
         switch lane {
         case .write: 0
         case .read: 1
         case .background: 2
+        case .runs: 3
         }
     }
 }

@@ -126,6 +126,10 @@ final class SimulatedDisk: DiskView {
             position += slab.count
         }
         file.wrote(offset..<position)
+        // A device replaces an unreadable sector when it is written. Only runs are ever written twice.
+        if case .run = name {
+            unreadable.removeAll { $0.file == name && (offset..<position).contains($0.page * SimulatedFile.pageSize) }
+        }
         return .done
     }
 
@@ -178,6 +182,23 @@ final class SimulatedDisk: DiskView {
         let all = candidates.filter { if case .checkpoint(shard, _) = $0 { true } else { false } }
         let harm = all.compactMap { damage($0, kind, &random) }
         return harm.isEmpty ? nil : harm.joined(separator: ", ")
+    }
+
+    /// Damages, shortens or removes one of the runs. Most of the keys are in the large ones, so they are hit more often.
+    func damageRun(_ kind: DiskDamage, _ random: inout SeededRandom) -> String? {
+        let runs = names.filter { if case .run = $0 { !files[$0]!.settled.isEmpty } else { false } }
+        guard !runs.isEmpty else { return nil }
+        let name = (0..<4).map { _ in random.pick(runs) }.max { files[$0]!.count < files[$1]!.count }!
+        switch random.below(8) {
+        case 0:
+            files[name] = nil
+            return "\(name) removed"
+        case 1:
+            let count = Int(random.below(UInt64(files[name]!.count)))
+            files[name]!.shorten(to: count)
+            return "\(name) cut at \(count)"
+        default: return damage(name, kind, &random)
+        }
     }
 
     private func damage(_ name: FileName, _ kind: DiskDamage, _ random: inout SeededRandom) -> String? {

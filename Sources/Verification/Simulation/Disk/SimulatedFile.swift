@@ -121,6 +121,13 @@ final class SimulatedFile {
         body(UnsafeMutableRawBufferPointer(rebasing: storage[..<count]))
     }
 
+    /// Removes the end of the file without anybody noticing.
+    func shorten(to count: Int) {
+        cut(to: count)
+        syncedCount = min(syncedCount, count)
+        settled = settled.filter { $0.upperBound <= count }
+    }
+
     /// Replaces a page with zeros without anybody noticing. The file may have become shorter since the page was chosen.
     func clear(page: Int) {
         for at in min(page * Self.pageSize, count)..<min((page + 1) * Self.pageSize, count) { storage[at] = 0 }

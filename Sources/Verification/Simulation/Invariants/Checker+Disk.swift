@@ -7,6 +7,7 @@ import Wire
 extension Checker {
     /// A complete write to a file has ended.
     package func wrote(_ node: NodeID, file: FileName, offset: UInt64, slabs: [Slab]) {
+        if case .snapshotIncoming = file { track(node)?.hasSnapshots = true }
         guard violation == nil, case .segment(let number) = file, let track = track(node) else { return }
         var details: String?
         let fault = track.log.wrote(segment: number, offset: offset, slabs.map(\.bytes)) { record, payload in
@@ -47,6 +48,12 @@ extension Checker {
 
     package func renamed(_ node: NodeID, to: FileName) {
         if case .checkpoint(let shard, let index) = to { track(node)?.namedCheckpoints.append((shard, index)) }
+        if case .run(let name) = to, let track = track(node), let bytes = track.files.disk.contents(to) {
+            if !equalRuns.isKnown(name) {
+                report(LedgerModel.self, ledgerModel.wrote(to, bytes, by: track.replica, replay))
+            }
+            report(EqualRuns.self, equalRuns.wrote(name, bytes, by: track.replica))
+        }
     }
 
     /// All creations, renames and removals so far are durable.

@@ -12,7 +12,7 @@ extension Checker {
         let groups = track.last.compactMap { $0 }
         guard track.isDamaged, !track.files.isHarmed, !groups.isEmpty,
             groups.allSatisfy({ $0.raft.fence.isEmpty && $0.raft.hole == nil }),
-            shards.allSatisfy({ isWhole($0, track) })
+            shards.allSatisfy({ isWhole($0, track) }), areRunsWhole(track)
         else { return }
         track.isDamaged = false
         repairCompletes.found()

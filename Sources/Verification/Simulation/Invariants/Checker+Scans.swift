@@ -34,6 +34,7 @@ extension Checker {
         let running = tracks.compactMap { $0?.engine == nil ? nil : $0 }
         for track in running {
             report(BoundedMemory.self, boundedMemory.holds(track.replica, track.engine!.inspectResources()))
+            checkRuns(of: track)
         }
         return running
     }
@@ -124,7 +125,8 @@ extension Checker {
             else { continue }
             isKnown = true
             // If ids share fingerprints, the index may have found another id.
-            let hit = engine.indexHit(of: id, in: known.shard)
+            let hit = engine.indexHit(of: id, in: known.shard, files: track.files.disk.contents)
+            if hit == nil, track.isDamaged || engine.missingRunRecords(of: known.shard) > 0 { continue }
             var outcome = known.outcome
             if let end, let applied = engine.applied(in: known.shard), applied >= end.index { outcome = end.outcome }
             report(

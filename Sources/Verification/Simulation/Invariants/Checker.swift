@@ -76,6 +76,8 @@ package final class Checker {
     var rightsAtAcceptance = RightsAtAcceptance()
     var identifiersStay = IdentifiersStay()
     var blocksHold = BlocksHold()
+    var equalRuns = EqualRuns()
+    var runsComplete = RunsComplete()
 
     /// - Parameters:
     ///   - fingerprintMask: the same as in the cluster's `LedgerOptions`.
@@ -109,7 +111,7 @@ package final class Checker {
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
-            blocksHold,
+            blocksHold, equalRuns, runsComplete,
         ]
         return Coverage(rows: (invariants + products.all).map { $0.coverage })
     }

@@ -3,7 +3,7 @@ import LogStore
 
 /// Lets the audit's readers use a simulated disk as a data directory.
 final class DiskFiles: DataFiles {
-    private let disk: any DiskView
+    let disk: any DiskView
     private var last: (text: String, name: FileName)?
     /// The names of all segments at the last `refresh`.
     private(set) var names: [String] = []

@@ -1,6 +1,7 @@
 import ClearingModel
 import Engine
 import Ledger
+import LogStore
 import Raft
 import Wire
 
@@ -14,7 +15,9 @@ package protocol EngineView: AnyObject {
     func forEachStream(of shard: ShardID, _ body: (ShardID, StreamInspection) -> Void)
     func encodedState(of shard: ShardID) -> Slab?
     func stateHash(of shard: ShardID) -> UInt64?
-    func indexHit(of id: TransactionID, in shard: ShardID) -> IndexHit?
+    func indexHit(of id: TransactionID, in shard: ShardID, files: (FileName) -> UnsafeRawBufferPointer?) -> IndexHit?
+    func soundRuns(of shard: ShardID) -> [RunName]
+    func missingRunRecords(of shard: ShardID) -> UInt64
     func isExpired(_ id: TransactionID, in shard: ShardID) -> Bool
     func forEachAvailable(in shard: ShardID, _ body: (ParticipantID, Int128) -> Void)
     func closedThrough(in shard: ShardID) -> WindowID

@@ -1,5 +1,6 @@
 import Audit
 import ClearingModel
+import LogStore
 import Wire
 
 /// The audit's model decides every committed record independently.
@@ -16,6 +17,14 @@ struct LedgerModel: Invariant {
         return
             "shard \(iteration.shard), entry \(index): the running hash of \(iteration.replica) is \(hash), the "
             + "model's \(model): an outcome or a batch differs"
+    }
+
+    /// A replica is the first that has written a run.
+    mutating func wrote(_ run: FileName, _ bytes: UnsafeRawBufferPointer, by replica: ReplicaID, _ replay: LiveReplay)
+        -> String?
+    {
+        tally.checks += 1
+        return replay.fault(inRun: bytes, named: run.description).map { "\(run) of \(replica): \($0)" }
     }
 
     /// A client got a participant's position after the last entry that the model has applied.

@@ -35,6 +35,8 @@ final class NodeTrack {
     var heldWhenHarmed: [LogIndex]
     /// The disk was damaged at some time. The effects may appear late.
     var wasDamaged = false
+    /// Whether a peer has ever sent this replica a snapshot.
+    var hasSnapshots = false
     /// For each shard, whether the replica has ever been a voter since its disk was empty.
     private var hasBegun: [Bool]
 

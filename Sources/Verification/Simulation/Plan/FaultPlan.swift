@@ -16,6 +16,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case burst, garbage, days
     case slowReader
     case clocksBack, clocksWrongAtStart
+    case slowReads, runDamage
 }
 
 /// One planned fault. All its random values are drawn here, so that a run without this fault is otherwise the same.

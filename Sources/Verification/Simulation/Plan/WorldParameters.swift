@@ -38,6 +38,15 @@ package struct WorldParameters: Sendable {
     var fingerprintMask = UInt64.max
     var retainedClosedDays = 2
     var products = ProductLimits()
+    var runRecords = 256
+    var ceilings = 64
+    var runOptions = RunStore.Options()
+    var horizonDelay = Limits.horizonDelay
+    /// How payers number their payments. Only ascending sequences stay above their ceilings.
+    var sequences = Sequences.ascending
+
+    enum Sequences: CaseIterable { case ascending, shuffled, random }
+
     /// With a small number, entries have to wait for the pipeline, and shards can be overloaded.
     var entryRecords = Limits.maximumRecords
     /// Whether somebody subscribes to the payments.
@@ -81,7 +90,10 @@ package struct WorldParameters: Sendable {
     var poorParticipants: UInt64 = 20
 
     /// The standard world: three nodes and four shards.
-    package init(seed: UInt64) { self.seed = seed }
+    package init(seed: UInt64) {
+        self.seed = seed
+        runOptions.scrubPeriod = .seconds(20)
+    }
 
     /// Draws all properties from the seed: sizes, speeds and the kinds of faults (swarm testing: Groce et al., ISSTA
     /// 2012).
@@ -111,7 +123,7 @@ package struct WorldParameters: Sendable {
         it.fingerprintMask = random.below(8) == 0 ? (1 << 12) - 1 : .max
         it.retainedClosedDays = random.pick([0, 1, 2])
         // These are drawn further down, so that older seeds keep their worlds.
-        let later: [FaultKind] = [.slowReader, .clocksBack, .clocksWrongAtStart]
+        let later: [FaultKind] = [.slowReader, .clocksBack, .clocksWrongAtStart, .slowReads, .runDamage]
         it.faultKinds = FaultKind.allCases.filter { !later.contains($0) && random.below(5) < 2 }
         it.faults = Int(random.below(30))
         it.isBeyondBudget = random.below(10) == 0
@@ -139,7 +151,23 @@ package struct WorldParameters: Sendable {
         var clockRandom = SeededRandom(seed: seed ^ 0xC10C_BAC4)
         if clockRandom.oneIn(3) { it.faultKinds.append(.clocksBack) }
         if clockRandom.oneIn(6) { it.faultKinds.append(.clocksWrongAtStart) }
+        it.drawRuns()
         return it
+    }
+
+    private mutating func drawRuns() {
+        var random = SeededRandom(seed: seed ^ 0x2055_0F1D)
+        // Each run costs every replica two files. So a busy shard gets larger ones.
+        let recordsPerSecond = rate / shards
+        runRecords = random.pick([4, 8, 16, 32, 64].filter { $0 * 2 >= min(recordsPerSecond, 128) })
+        runOptions.fanIn = random.pick([2, 3, 4, 8])
+        runOptions.levels = [2: 7, 3: 5, 4: 4][runOptions.fanIn] ?? 3
+        runOptions.filterBits = random.pick([1, 4, 20])
+        // An id above its ceiling is not compared with the runs, so its collisions there would go unnoticed.
+        ceilings = fingerprintMask == .max ? random.pick([1, 4, 64]) : 0
+        horizonDelay = .milliseconds(random.pick([0, 0, 100, 1_000]))
+        sequences = random.pick(Sequences.allCases)
+        faultKinds += [.slowReads, .runDamage].filter { _ in random.below(5) < 2 }
     }
 
     /// With two currencies, participants 7, 8, 11, 12, 15, 16 and so on have euros.
@@ -168,9 +196,11 @@ package struct WorldParameters: Sendable {
     }
 
     var ledgerOptions: LedgerOptions {
-        LedgerOptions(
+        var options = LedgerOptions(
             retainedClosedDays: retainedClosedDays, checkpointIntervalBytes: checkpointBytes,
             fingerprintMask: fingerprintMask, products: products)
+        (options.runRecords, options.ceilings) = (runRecords, ceilings)
+        return options
     }
 
     /// All properties in one line.
@@ -180,6 +210,7 @@ package struct WorldParameters: Sendable {
         parts += ["clients \(clients)", "\(rate) requests/s", "\(seconds) s", "tick \(tick) µs"]
         parts += ["latency \(latency)+\(jitter) µs", "sync \(syncLatency) µs", "segments \(segmentBytes >> 10) KiB"]
         parts += ["checkpoints \(checkpointBytes >> 10) KiB", "faults \(faults) of [\(kinds)]"]
+        parts += ["runs of \(runRecords), merged by \(runOptions.fanIn)", "\(sequences) sequences"]
         if entryRecords < Limits.maximumRecords { parts.append("\(entryRecords) records an entry") }
         if fingerprintMask != .max { parts.append("fingerprints of 12 bits") }
         if hasSubscriber { parts.append("a subscriber") }

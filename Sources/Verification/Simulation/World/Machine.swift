@@ -6,6 +6,8 @@ final class Machine {
     /// The kind of effect at which a planned crash happens.
     enum CrashPoint: CaseIterable {
         case diskOperation, write, sync, checkpoint, snapshot, output, iteration
+        /// Any operation of the thread that writes and merges runs.
+        case run
     }
 
     let position: Int
@@ -40,12 +42,14 @@ final class Machine {
     var diskSlowness: UInt64 = 1
     /// By how many microseconds each sync takes longer than usual.
     var syncDelay: UInt64 = 0
+    /// By how many microseconds each operation of the read thread takes longer.
+    var readDelay: UInt64 = 0
     var diskStalledUntil: UInt64 = 0
     /// Set while the process is shutting down in order.
     var drain: (deadline: UInt64, downFor: UInt64)?
     var crash: (point: CrashPoint, after: Int, power: Bool, downFor: UInt64)?
 
-    var lanes = [DiskLane(), DiskLane(), DiskLane()]
+    var lanes = DiskLane.all
 
     /// Operators were asked to take this incarnation into its groups, and it is not a voter everywhere yet.
     var rejoining = false

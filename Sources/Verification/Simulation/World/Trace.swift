@@ -65,6 +65,7 @@ struct Trace {
         case .checkpointTemporary(let shard): mix(5, UInt64(shard.rawValue))
         case .checkpoint(let shard, let index): mix(6 << 16 | UInt64(shard.rawValue), index.rawValue)
         case .snapshotIncoming(let shard, let index): mix(7 << 16 | UInt64(shard.rawValue), index.rawValue)
+        case .run(let name), .runTemporary(let name): mix(name.digest, name.ordinals.lowerBound.rawValue)
         }
     }
 

@@ -33,7 +33,7 @@ extension World {
         case .pause: machine.isUp && now + fault.lasts > machine.pausedUntil
         case .killAll, .powerOffAll, .restart, .clocksBack: machines.contains(where: \.isUp)
         case .clocksLeap: machines.contains { $0.isUp && !$0.mayDistrustClock }
-        case .burst, .days: true
+        case .burst, .days, .slowReads: true
         default: false
         }
     }
@@ -47,7 +47,8 @@ extension World {
         case .crashPoint:
             machine.crash = (
                 // Crashes around a sync are more likely, because there the disk's contents vary most.
-                random.pick(Machine.CrashPoint.allCases + [.sync, .sync]), 1 + Int(random.below(20)), random.oneIn(2),
+                random.pick(Machine.CrashPoint.allCases + [.sync, .sync, .run]), 1 + Int(random.below(20)),
+                random.oneIn(2),
                 fault.lasts
             )
         case .pause: machine.pausedUntil = max(machine.pausedUntil, now + fault.lasts)
@@ -101,12 +102,16 @@ extension World {
         case .slowDisk:
             machine.diskSlowness = random.pick([5, 20, 100])
             heal(fault) { machine.diskSlowness = 1 }
+        case .slowReads:
+            // Look-ups then last while the horizon rises, runs merge and leaders change.
+            for one in machines { one.readDelay = random.pick([5_000, 30_000, 200_000]) }
+            heal(fault) { for one in self.machines { one.readDelay = 0 } }
         case .failWrite: machine.disk.failsNextWrite = true
         case .failSync: machine.disk.failsNextSync = true
         case .diskFull:
             machine.disk.isFull = true
             heal(fault) { machine.disk.isFull = false }
-        case .damage:
+        case .damage, .runDamage:
             moveVictims(fault)
             damage(fault, &random)
         case .wipe:
@@ -290,14 +295,19 @@ extension World {
         let machine = machines[victim]
         let kind = random.pick(DiskDamage.allCases)
         for _ in 0...random.below(3) {
-            guard let what = machine.disk.damage(kind, &random) else { continue }
+            let disk = machine.disk
+            guard let what = fault.kind == .damage ? disk.damage(kind, &random) : disk.damageRun(kind, &random) else {
+                continue
+            }
             machine.isDamaged = true
-            strikes(.damage)
+            strikes(fault.kind)
             trace.add(.fault, at: now, node: victim, 0, what)
             checker.damaged(machine.node)
         }
         // A process notices damage when it reads the data, at the latest at its next start.
-        if machine.isDamaged, random.below(4) > 0 { crash(machine, power: random.oneIn(2), downFor: fault.lasts) }
+        if machine.isDamaged, random.below(4) > (fault.kind == .damage ? 0 : 2) {
+            crash(machine, power: random.oneIn(2), downFor: fault.lasts)
+        }
     }
 
     private func rollingRestart(_ machine: Machine, _ fault: PlannedFault, _ random: inout SeededRandom) {

@@ -14,12 +14,14 @@ extension World {
         machine.drain = nil
         machine.isIterationScheduled = false
         machine.nextTick = .max
-        machine.lanes = [DiskLane(), DiskLane(), DiskLane()]
+        machine.lanes = DiskLane.all
         let seed = parameters.seed &* 31 &+ UInt64(machine.position) &* 1_000_003 &+ UInt64(machine.life)
         var secretRandom = SeededRandom(seed: seed ^ 0x5EC2E7)
         var configuration = EngineConfiguration(
             replica: machine.replica, topology: topology, seed: seed, secret: ClusterSecret(using: &secretRandom),
             logOptions: parameters.logOptions, ledgerOptions: parameters.ledgerOptions)
+        configuration.runOptions = parameters.runOptions
+        configuration.horizonDelay = parameters.horizonDelay
         configuration.entryRecords = parameters.entryRecords
         // So restarts meet credits that are applied and not confirmed, which is rare otherwise.
         if parameters.seed % 3 > 0 { configuration.creditRestartWait = .zero }
@@ -55,7 +57,7 @@ extension World {
                 _ = perform(operation, of: machine)
             }
         }
-        machine.lanes = [DiskLane(), DiskLane(), DiskLane()]
+        machine.lanes = DiskLane.all
         if power { losePower(machine) }
         for case let wire? in wires {
             // The other side learns of the end only if the kernel still runs.
@@ -170,7 +172,7 @@ extension World {
             machine.lanes[DiskLane.index(of: operation.lane)].operations.append(operation)
             if strikes(machine, .diskOperation) { return }
         }
-        if !effects.disk.isEmpty { for lane in 0..<3 { beginDisk(machine, lane) } }
+        if !effects.disk.isEmpty { for lane in machine.lanes.indices { beginDisk(machine, lane) } }
         for id in effects.dirty {
             let parts = engine.takeOutput(id)
             trace.mix(id.rawValue)
@@ -215,6 +217,7 @@ extension World {
         microseconds += diskRandom.below(microseconds / 2 + 1)
         if diskRandom.oneIn(200) { microseconds *= 10 }
         microseconds *= machine.diskSlowness
+        if operation.lane == .read { microseconds += machine.readDelay }
         if case .sync = operation.kind { microseconds += machine.syncDelay }
         let at = max(now + microseconds, machine.diskStalledUntil)
         queue.push(.disk(node: machine.position, life: machine.life, lane: lane), at: at)
@@ -232,6 +235,7 @@ extension World {
         }
         let point: Machine.CrashPoint? =
             switch operation.kind {
+            case _ where operation.lane == .runs: .run
             case .write(.checkpointTemporary, _, _), .rename: .checkpoint
             case .write: .write
             case .sync: .sync
@@ -272,7 +276,7 @@ extension World {
     }
 
     private func failed(_ operation: DiskOperation, _ error: DiskError, of machine: Machine) {
-        if case .read = operation.kind {} else { machine.excusedUntil = now + 2_000_000 }
+        if case .read = operation.kind {} else if operation.lane != .runs { machine.excusedUntil = now + 2_000_000 }
         switch (error.code, operation.kind) {
         case (DiskError.noSpaceCode, _): strikes(.diskFull)
         case (DiskError.unreadableCode, .write): strikes(.failWrite)

@@ -64,6 +64,7 @@ extension World {
             let raft = group.raft
             var faults = raft.fence.isEmpty ? [] : ["is fenced (\(raft.fence))"]
             if let hole = raft.hole { faults.append("has a hole at \(hole)") }
+            if engine.missingRunRecords(of: group.shard) > 0 { faults.append("lacks runs") }
             if raft.isHalted { faults.append("is halted") }
             return faults.isEmpty ? nil : "node \(node), shard \(group.shard) \(faults.joined(separator: " and "))"
         }
