@@ -59,11 +59,17 @@ final class RunEncoder {
         let (header, reader, page) = (header, filter.reader, page)
         var (number, count, added) = (pageNumber, pageCount, 0)
         let (firstPage, homePages) = (header.firstPage, UInt64(header.homePages))
-        Self.sorted(unsorted, kind).withUnsafeBufferPointer { items in
+        var sorted = Self.sorted(unsorted, kind)
+        sorted.withUnsafeMutableBufferPointer { items in
             for at in stride(from: 0, to: items.count, by: words) {
                 let item = items.baseAddress! + at
                 let fingerprint = item[0]
                 if at + words < items.count, item[words] == fingerprint, (item[words + 1] ^ item[1]) & tagMask == 0 {
+                    #if SUANPAN_MUTATIONS
+                        if Mutation.active == .olderRowWins, kind == .refunds {
+                            Self.copy(item, to: item + words, words)
+                        }
+                    #endif
                     // Of a row, the newest version stays. Of an id, look-ups find the older slot.
                     if kind == .refunds { continue }
                     repeatedKeys += 1
@@ -133,14 +139,7 @@ final class RunEncoder {
     /// each bucket, and an insertion sort does the rest. O(items).
     private static func sorted(_ items: [UInt64], _ kind: RunKind) -> [UInt64] {
         let (words, count) = (kind.words, items.count / kind.words)
-        var order = kind.tagMask | (Ordinal.count - 1)
-        #if SUANPAN_MUTATIONS
-            // Without the ordinal, and from back to front, the oldest version comes last.
-            let isReversed = Mutation.active == .olderRowWins && kind == .refunds
-        #else
-            let isReversed = false
-        #endif
-        if isReversed { order = kind.tagMask }
+        let order = kind.tagMask | (Ordinal.count - 1)
         guard count > 1 else { return items }
         return items.withUnsafeBufferPointer { buffer in
             let source = buffer.baseAddress!
@@ -159,8 +158,7 @@ final class RunEncoder {
             return Array(unsafeUninitializedCapacity: items.count) { buffer, filled in
                 let target = buffer.baseAddress!
                 filled = items.count
-                for step in 0..<count {
-                    let at = isReversed ? count - 1 - step : step
+                for at in 0..<count {
                     copy(source + at &* words, to: target + Int(ends[bucket(at)]) &* words, words)
                     ends[bucket(at)] &+= 1
                 }
