@@ -4,8 +4,8 @@
 # may fire. Then this cluster and two others break, and the alerts must notice it. All of it takes about 2 minutes on
 # two cores.
 #
-# LedgerImbalance, ReplicaStateMismatch and EventLoopStall are tried only with the series: on a real cluster, only a bug
-# in Suanpan can cause them.
+# LedgerImbalance, ReplicaStateMismatch, IdDecidedTwice and EventLoopStall are tried only with the series: on a real
+# cluster, only a bug in Suanpan can cause them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh promtool:prometheus openssl:openssl
@@ -183,16 +183,19 @@ await_alerts GatewayLimitFull
 # 100 connections to each node.
 send --max --batch 8000 --per-shard 4 --connections 200
 await_alerts Overloaded LimitFull
-has_checkpoint() { compgen -G "$data/checkpoint-*.state" >/dev/null; }
+# Only a later checkpoint relies on the runs. From an earlier one, the node would write them again.
+await "a horizon of node 2" finds "suanpan_shard_horizon{node='2'} > 0"
+touch "$work/horizon"
+has_checkpoint() { [ -n "$(find "$data" -name 'checkpoint-*.state' -newer "$work/horizon")" ]; }
 await "a checkpoint of node 2" has_checkpoint
 await "the second log file of node 2" [ -e "$data/segment-0000000002.log" ]
 end_last_load
 
-# Node 2 loses its first log file. The checkpoint has the results of these payments, but nobody has the payments.
+# Node 2 loses its first log file and its runs. The checkpoint has the positions, but nobody has the payments.
 "$suanpan" cluster kill 2 >/dev/null
-rm "$data/segment-0000000001.log"
+rm "$data/segment-0000000001.log" "$data"/ids-*.run
 "$suanpan" cluster restart 2 >/dev/null
-await_alerts EntriesMissing
+await_alerts EntriesMissing RunsMissing
 
 # Node 2 comes back with an empty disk under its old number. So shard 1 begins anew, and shard 2 remembers credits that
 # shard 1 does not know.

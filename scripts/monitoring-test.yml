@@ -8,6 +8,7 @@ tests:
     input_series:
       - {series: 'suanpan_ledger_imbalance_minor_units{node="1", currency="CNY"}', values: 1+0x250}
       - {series: 'suanpan_state_hash_mismatches_total{node="1"}', values: 0 1+0x250}
+      - {series: 'suanpan_ids_decided_twice_total{node="1"}', values: 0 1+0x250}
       - {series: 'suanpan_shard_halted_streams{node="1", shard="1"}', values: 1+0x250}
       - {series: 'suanpan_open_window{node="1"}', values: 10+0x250}
       - {series: 'suanpan_settled_window{node="1"}', values: 0+0x250}
@@ -30,13 +31,16 @@ tests:
       - {series: 'suanpan_log_sync_seconds_bucket{node="1", le="0.2"}', values: 0+100x250}
       - {series: 'suanpan_log_sync_seconds_bucket{node="1", le="+Inf"}', values: 0+100x250}
       - {series: 'suanpan_shard_missing_entries{node="1", shard="1"}', values: 100+0x250}
+      # Only node 2 has shard 3.
+      - {series: 'suanpan_shard_missing_run_records{node="2", shard="3"}', values: 262144+0x250}
+      - {series: 'suanpan_shard_run_backlog{node="2", shard="3"}', values: 33+0x250}
       - {series: 'suanpan_build_info{node="1", version="0.0.0"}', values: 1+0x250}
       - {series: 'suanpan_shard_blocked{node="1", shard="1", reason="clockAheadOfLog"}', values: 1+0x250}
       - {series: 'suanpan_shard_blocked{node="1", shard="1", reason="timeoutsStopped"}', values: 1+0x250}
       - {series: 'suanpan_shard_blocked{node="1", shard="1", reason="creditsDelayed"}', values: 1+0x250}
       - {series: 'suanpan_shard_blocked{node="1", shard="1", reason="windowNotClosing"}', values: 1+0x250}
       - {series: 'suanpan_shard_ledger_time_ahead_seconds{node="1", shard="1"}', values: 2.5+0x250}
-      - {series: 'suanpan_shard_table_fill_ratio{node="1", shard="1", table="refunds"}', values: 0.9+0x250}
+      - {series: 'suanpan_shard_table_fill_ratio{node="1", shard="1", table="ordinals"}', values: 0.9+0x250}
       - {series: 'up{cluster="0123456789abcdef0123456789abcdef", gateway="1"}', values: 0+0x250}
       - {series: 'suanpan_gateway_check_failing{gateway="2", check="store"}', values: 1+0x250}
       - {series: 'suanpan_gateway_inbox_lag_seconds{gateway="2"}', values: 11+0x250}
@@ -55,6 +59,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="SuanpanLedgerImbalance"}', value: 1}
           - {labels: '{alertname="SuanpanReplicaStateMismatch"}', value: 1}
+          - {labels: '{alertname="SuanpanIdDecidedTwice"}', value: 1}
           - {labels: '{alertname="SuanpanCreditsHalted"}', value: 1}
           - {labels: '{alertname="SuanpanSettlementBacklog"}', value: 1}
           - {labels: '{alertname="SuanpanNoLeader"}', value: 2}
@@ -71,7 +76,8 @@ tests:
           - {labels: '{alertname="SuanpanNodeDown"}', value: 1}
           - {labels: '{alertname="SuanpanClockSkew"}', value: 2}
           - {labels: '{alertname="SuanpanDiskFull"}', value: 1}
-          - {labels: '{alertname="SuanpanDiskSlow"}', value: 1}
+          - {labels: '{alertname="SuanpanDiskSlow"}', value: 2}
+          - {labels: '{alertname="SuanpanRunsMissing"}', value: 1}
           - {labels: '{alertname="SuanpanTimeoutsStopped"}', value: 1}
           - {labels: '{alertname="SuanpanCreditsDelayed"}', value: 1}
           - {labels: '{alertname="SuanpanWindowNotClosing"}', value: 1}
@@ -92,7 +98,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="SuanpanReplicaNotVoting"}', value: 1}
           - {labels: '{alertname="SuanpanFaultActive"}', value: 1}
-          - {labels: '{alertname="SuanpanEntriesMissing"}', value: 1}
+          - {labels: '{alertname="SuanpanEntriesMissing"}', value: 2}
           - {labels: '{alertname="SuanpanVersionMismatch"}', value: 1}
       - expr: *new
         eval_time: 61m
@@ -111,7 +117,7 @@ tests:
       - {series: 'suanpan_settled_window{node="1"}', values: 0+0x199 1+0x199 2+0x80}
       - {series: 'suanpan_shard_blocked{node="1", shard="1", reason="windowNotClosing"}', values: 1 1 1 stale}
       - {series: 'suanpan_shard_ledger_time_ahead_seconds{node="1", shard="1"}', values: 1+0x480}
-      - {series: 'suanpan_shard_table_fill_ratio{node="1", shard="1", table="refunds"}', values: 0.89+0x480}
+      - {series: 'suanpan_shard_table_fill_ratio{node="1", shard="1", table="ordinals"}', values: 0.89+0x480}
       - {series: 'up{cluster="0123456789abcdef0123456789abcdef", gateway="1"}', values: 1+0x40 0 0 0 1+0x440}
       - {series: 'suanpan_gateway_check_failing{gateway="2", check="store"}', values: 0+0x40 1 1 1 0+0x440}
       - {series: 'suanpan_gateway_inbox_lag_seconds{gateway="2"}', values: 10+0x480}
@@ -145,6 +151,10 @@ tests:
       - {series: 'suanpan_log_sync_seconds_bucket{node="1", le="+Inf"}', values: 0+100x480}
       # The other nodes send what is missing.
       - {series: 'suanpan_shard_missing_entries{node="1", shard="1"}', values: 9000-10x480}
+      - {series: 'suanpan_shard_missing_run_records{node="1", shard="1"}', values: 9000-10x480}
+      - {series: 'suanpan_shard_missing_run_records{node="2", shard="1"}', values: 0+0x480}
+      - {series: 'suanpan_shard_run_backlog{node="1", shard="1"}', values: 32+0x40 60 60 60 32+0x440}
+      - {series: 'suanpan_ids_decided_twice_total{node="1"}', values: 0+0x480}
       # An upgrade.
       - {series: 'suanpan_build_info{node="1", version="0.0.0"}', values: 1+0x30 stale}
     promql_expr_test:

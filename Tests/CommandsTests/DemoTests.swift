@@ -15,26 +15,6 @@ struct DemoTests {
         #expect(line.contains("the peak is \(peak.grouped), not 80,000") == (peak < 80_000))
     }
 
-    /// One participant may use half of a shard's room, and the status warns when nine tenths of that are used.
-    @Test func theLedgerHasRoomForTheRefunds() throws {
-        let population = Population.generate(count: Testbed.participants)
-        var generator = try #require(
-            PaymentGenerator(
-                population: population, identities: [population.instructing.map(\.participant)], mix: .clearing,
-                seed: 1, day: .none, sequence: 0) as PaymentGenerator?)
-        var (sample, refunds) = (0.0, 0.0)
-        while sample < 100_000 {
-            guard case .payment = generator.next() else { continue }
-            let payment = generator.instruction
-            sample += 1
-            if payment.needsAuthorisation { generator.accepted(payment, identity: 0) }
-            if payment.kind == .refund, payment.id.debtor == population.instructing[0].participant { refunds += 1 }
-        }
-        let payments = [DemoPlan.usual.evening.load, DemoPlan.usual.midnight.load]
-            .map { Double($0.rate!) * ($0.warmUp + $0.seconds!) }.reduce(0, +)
-        #expect(refunds > 0 && payments * refunds / sample < 0.9 * Double(Limits.refundedPayments / 2))
-    }
-
     private func surge(decided: UInt64, accepted: Double, _ change: (inout LoadResult) -> Void = { _ in }) -> [String] {
         var load = LoadResult()
         (load.seconds, load.sent, load.decidedInTime, load.acceptedPerSecond) = (8, 640_000, decided * 8, accepted)
@@ -47,10 +27,8 @@ struct DemoTests {
         #expect(surge(decided: 61_000, accepted: 58_000)[0].hasPrefix("61,000 TPS for 8 s: this machine fell behind"))
         // Timeouts are decisions too.
         #expect(surge(decided: 80_000, accepted: 50_000)[0].contains("fell behind"))
-        let full = surge(decided: 80_000, accepted: 75_000) {
-            ($0.rejected, $0.unknown) = (["notRefundable": 1_200], 3)
-        }
-        #expect(full.last == "1,200 refunds found no room in the ledger, 3 timed out")
+        let troubled = surge(decided: 80_000, accepted: 75_000) { ($0.unknown, $0.notSent) = (3, 1_200) }
+        #expect(troubled.last == "3 timed out, 1,200 not sent")
     }
 
     private func screen(rates: [UInt64]) -> DemoScreen {

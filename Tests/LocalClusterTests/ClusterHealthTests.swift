@@ -28,6 +28,29 @@ struct ClusterHealthTests {
         #expect(health.level == .degraded && health.text(in: here) == text)
     }
 
+    @Test func aReplicaThatLacksRunsIsWaitedFor() throws {
+        var status = try ClusterStatus.sample()
+        status.nodes[2].lacksRuns = [1, 3]
+        #expect(status.health.text(in: here) == "degraded: node 3 lacks runs of shards 1 3, and fetches them: wait\n")
+        #expect(!status.isOperational && !status.areBack([3]) && status.areBack([1, 2]))
+        #expect(status.nodes.map(status.isBehind) == [false, false, true], "a rolling restart waits for it")
+        #expect(status.table(in: here).contains("runs missing  shards 1 3\n"))
+    }
+
+    @Test func aWipeMustNotTakeTheOnlyWholeReplica() throws {
+        var status = try ClusterStatus.sample()
+        (status.nodes[1].lacksRuns, status.nodes[2].lacksRuns) = ([1], [1, 3])
+        #expect([1, 2, 3].map { status.shards(wholeOnlyOn: [$0]) } == [[ShardID(1)], [], []])
+    }
+
+    /// That may last for 30 days, and must not prevent a rolling restart.
+    @Test func runsThatNobodyHasAreNotWaitedFor() throws {
+        var status = try ClusterStatus.sample()
+        for node in 0..<3 { status.nodes[node].lacksRuns = [2] }
+        #expect(status.isOperational && status.areBack([1, 2, 3]))
+        #expect(status.table(in: here).contains("runs missing  shard 2\n"))
+    }
+
     @Test func shardsWithoutLeaderComeFirst() throws {
         var status = try ClusterStatus.sample()
         for node in [2, 3] { status.stop(node) }

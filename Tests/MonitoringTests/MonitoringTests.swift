@@ -65,8 +65,8 @@ struct MonitoringTests {
     @Test func everyAlertIsCaused() throws {
         let lines = try text("scripts/monitoring-test.sh").matches(of: /\nawait_alerts ([A-Za-z ]+)/)
         let caused = lines.flatMap { $0.1.split(separator: " ").map(String.init) }
-        #expect(
-            (caused + ["LedgerImbalance", "EventLoopStall", "ReplicaStateMismatch"]).sorted() == Self.names.sorted())
+        let bugs = ["LedgerImbalance", "EventLoopStall", "ReplicaStateMismatch", "IdDecidedTwice"]
+        #expect((caused + bugs).sorted() == Self.names.sorted())
     }
 
     /// The metrics of another version may have other names.

@@ -21,6 +21,24 @@ groups:
           summary: "Node {{ $labels.node }} and another node have different ledgers of the same shard."
           remedy: "Keep the data of all nodes, and find out which one is wrong: suanpan audit<%dir%>"
           runbook: "docs/reference/metrics.md#alerts"
+      # a merge has found an id twice: a bug
+      - alert: SuanpanIdDecidedTwice
+        expr: "increase(suanpan_ids_decided_twice_total[1h]) > 0"
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.node }} has found two decisions of one id. A payment may be paid twice."
+          remedy: "Keep the data of all nodes, and find the payment: suanpan audit<%dir%>"
+          runbook: "docs/operating/runbook.md#an-id-was-decided-twice"
+      # no running replica of a shard is whole
+      - alert: SuanpanRunsMissing
+        expr: "min by (cluster, shard) (suanpan_shard_missing_run_records) > 0"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "All running replicas of shard {{ $labels.shard }} lack runs. Requests that need them are refused."
+          remedy: "Start the stopped nodes, or restore the files from a backup."
+          runbook: "docs/operating/runbook.md#a-disk-is-damaged"
       # a credit stream has halted
       - alert: SuanpanCreditsHalted
         expr: "max by (cluster, shard) (suanpan_shard_halted_streams) > 0"
@@ -130,7 +148,7 @@ groups:
           summary: "The cluster is overloaded, and refuses {{ $value | humanize }} requests per second."
           remedy: "Reduce the load, or measure the cluster's capacity: suanpan plan<%dir%>"
           runbook: "docs/operating/runbook.md#payments-are-refused"
-      # a shared limit is over 80% used
+      # a shared limit, or the memory, is over 80% used
       - alert: SuanpanLimitFull
         expr: "suanpan_limit_fill_ratio > 0.8"
         for: 1m
@@ -214,23 +232,25 @@ groups:
           summary: "The disk of node {{ $labels.node }} will be full within three days."
           remedy: "Free space on it, or give the node a larger disk."
           runbook: "docs/reference/metrics.md#alerts"
-      # p99 sync latency is over 0.1 s
+      # p99 sync latency is over 0.1 s, or over 32 runs wait for the disk
       - alert: SuanpanDiskSlow
-        expr: "histogram_quantile(0.99, sum by (cluster, node, le) (rate(suanpan_log_sync_seconds_bucket[1m]))) > 0.1"
+        expr: "histogram_quantile(0.99, sum by (cluster, node, le) (rate(suanpan_log_sync_seconds_bucket[1m]))) > 0.1
+          or max by (cluster, node) (suanpan_shard_run_backlog) > 32"
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The p99 sync latency of node {{ $labels.node }} is {{ $value | humanizeDuration }}."
+          summary: "The disk of node {{ $labels.node }} syncs slowly, or falls behind with its runs."
           remedy: "Stop other programs that use this disk, or replace it."
           runbook: "docs/reference/metrics.md#alerts"
-      # a backfill makes no progress
+      # a backfill, or the fetching of runs, makes no progress
       - alert: SuanpanEntriesMissing
         expr: "sum by (cluster, node) (suanpan_shard_missing_entries) > 0 and sum by (cluster, node)
-          (delta(suanpan_shard_missing_entries[10m])) >= 0"
+          (delta(suanpan_shard_missing_entries[10m])) >= 0 or sum by (cluster, node) (suanpan_shard_missing_run_records)
+          > 0 and sum by (cluster, node) (delta(suanpan_shard_missing_run_records[10m])) >= 0"
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} lacks old payments, and no other node backfills them."
+          summary: "Node {{ $labels.node }} lacks old entries or runs, and no other node sends them."
           remedy: "<%#isHere%>Start the stopped nodes. This command names them: suanpan cluster
             status<%dir%><%/isHere%><%^isHere%>Start the nodes that are down. The alert SuanpanNodeDown names them, and
             the command for each.<%/isHere%>"

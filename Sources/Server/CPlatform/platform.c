@@ -40,6 +40,22 @@ uint64_t suanpan_resident_bytes(void) {
     return found == 2 ? resident * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
 }
 
+uint64_t suanpan_memory_limit(void) {
+    uint64_t machine = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    char line[1024], group[1024] = "", path[1100];
+    FILE *file = fopen("/proc/self/cgroup", "re");
+    if (!file) return machine;
+    while (fgets(line, sizeof line, file) && sscanf(line, "0::%1023[^\n]", group) != 1) continue;
+    fclose(file);
+    snprintf(path, sizeof path, "/sys/fs/cgroup%s/memory.max", group);
+    if (!(file = fopen(path, "re"))) return machine;
+    // Without a limit, the file says "max".
+    unsigned long long limit = 0;
+    int found = fscanf(file, "%llu", &limit);
+    fclose(file);
+    return found == 1 && limit < machine ? limit : machine;
+}
+
 int suanpan_reserve_space(int file, uint64_t bytes) {
     while (fallocate(file, 0, 0, (off_t)bytes) != 0) {
         if (errno == EINTR) continue;

@@ -56,6 +56,7 @@ extension ClearingNode {
                 page.add(node.connectionLimits.handshakeFill, "handshakes")
                 page.add(Double(node.memory.bytes) / Double(Limits.clientMemoryBytes), "client_memory")
                 page.add(node.pageServers.map(\.fill).max() ?? 0, "http_connections")
+                page.add(ProcessClock.memoryFill, "memory")
             },
 
             // The disk

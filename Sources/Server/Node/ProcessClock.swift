@@ -21,6 +21,8 @@ package struct ProcessClock: Sendable {
 
     /// The resident set size.
     package static var residentBytes: UInt64 { suanpan_resident_bytes() }
+    /// Its part of the memory that the process can get.
+    package static var memoryFill: Double { Double(residentBytes) / Double(suanpan_memory_limit()) }
 }
 
 /// The text of an `errno`.

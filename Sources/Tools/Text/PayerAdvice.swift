@@ -59,8 +59,7 @@ extension Outcome {
         case .debtorOffline: ("\(bank) is offline", "wait a moment, because \(offline)")
         case .creditorOffline: ("\(creditor) is offline", "wait a moment, because \(offline)")
         case .refundExceeded: ("the refunds would exceed the original payment", "refund less")
-        case .notRefundable:
-            ("the payment is \(Limits.refundDays) days old, or the shard's refund table is full", "send a payout")
+        case .notRefundable: ("the payment is at least \(Limits.refundDays) days old", "send a payout")
         case .blockedByAuthority: ("stopped for a regulatory reason", "do not try again, and contact the bank")
         case .accountInsufficientFunds: ("\(declined), insufficient funds", "fund the account or choose another")
         case .debtorAccountClosed: ("\(declined), account closed", "choose another account")

@@ -18,8 +18,6 @@ package struct LoadConfiguration: Sendable {
     package var abroad = LoadAbroad()
     /// Whether a `Planter` adds payments, on top of the plan's rate.
     package var plants = false
-    /// Whether the mix `clearing` has its refunds.
-    package var refunds = true
     package var seed: UInt64 = 1
     /// The most payments in one request. With 1, each payment has its own request.
     package var batch = 1

@@ -82,7 +82,7 @@ extension LoadEngine {
                     isOwn = true
                 }
                 guard isOwn, !isPlanted, let outcome = line.decision.outcome else { continue }
-                if outcome == .accepted, configuration.refunds { generator.accepted(line.payment, identity: identity) }
+                if outcome == .accepted { generator.accepted(line.payment, identity: identity) }
                 payers?.ended(line.payment, outcome, identity: identity, at: elapsed)
             }
         }

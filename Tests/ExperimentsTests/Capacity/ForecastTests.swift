@@ -95,17 +95,18 @@ struct ForecastTests {
         func choice(_ machines: (memoryBytes: Double, price: Double?)...) -> Double? {
             Self.summary({ _ in }, { $0.machines = machines.map(PlanSample.machine) }).buy?.machine.memoryBytes
         }
-        #expect(choice((64e9, 0.1), (96e9, 0.6), (256e9, 1.6)) == 96e9)
-        #expect(choice((64e9, 0.1), (96e9, 1.6), (256e9, 1.6)) == 256e9)
-        #expect(choice((96e9, 0.1), (256e9, nil)) == 256e9, "without prices, the fewest machines")
+        #expect(choice((8e9, 0.1), (32e9, 0.6), (256e9, 1.6)) == 32e9)
+        #expect(choice((8e9, 0.1), (32e9, 1.6), (256e9, 1.6)) == 256e9)
+        #expect(choice((16e9, 0.1), (256e9, nil)) == 256e9, "without prices, the fewest machines")
     }
 
-    /// The largest debtor has a fifth of four days' payments: 73 GB.
+    /// The largest shard has 1.5 billion ids of two open days, and 2.1 billion refund rows: 9.1 GB of filters.
     @Test func noNumberOfMachinesHoldsAShardThatIsTooLarge() {
-        let large = Self.summary({ _ in }, { ($0.average, $0.machines) = (44_000, [PlanSample.machine(64e9, 0.4)]) })
+        let large = Self.summary({ _ in }, { ($0.average, $0.machines) = (44_000, [PlanSample.machine(8e9, 0.4)]) })
         #expect(large.verdict == .failed && large.sizes[0].machines == [])
-        #expect(large.conclusion[0] == "Buy 18 machines today: 8 cores, 92 GB memory, 2 TB disk.")
+        #expect(large.conclusion[0] == "Buy 18 machines today: 8 cores, 13 GB memory, 2 TB disk.")
         #expect(large.conclusion[1].hasPrefix("No size of --machine is enough today."))
+        #expect(large.conclusion.contains("The largest shard fits one machine: 12 GB memory and 954 GB disk today."))
         // Its leader gets 300,000 TPS, and may be planned for 140,000.
         let busy = Self.summary({ _ in }, { $0.peak = 1_000_000 })
         #expect(busy.verdict == .failed && busy.buy?.machine.speed == 2.2, "\(busy)")
@@ -152,13 +153,13 @@ struct ForecastTests {
         }
         check(2, "for the SLO that was measured: p99 20 ms", ask: { $0.milliseconds = 10 })
         check(2, "with 5 replicas in 5 cities", ask: { $0.survive = .both })
-        check(0, "assumed: the loss of a city, an overload, the largest shard alone, memory and disk") { record in
+        check(0, "assumed: the loss of a city, an overload, the largest shard alone, the size of the log") { record in
             record.searches = [PlanSample.search(.nothing, 6, 600_000, .unconfirmed)]
-            (record.overload, record.shardRate, record.memoryBytesPerPayment) = (nil, nil, nil)
+            (record.overload, record.shardRate, record.logBytesPerPayment) = (nil, nil, nil)
         }
     }
 
-    @Test func rejectedRefundsAreNoCapacity() {
+    @Test func rejectionsAreNoCapacity() {
         var trial = PlanSample.trial(.nothing, 600_000)
         trial.unserved = 0.03
         // Three machines are enough for 140,000 TPS.

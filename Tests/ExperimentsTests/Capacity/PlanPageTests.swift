@@ -65,7 +65,7 @@ struct PlanPageTests {
         #expect(text.contains("shards: 12, with"))
         let words = text.split(separator: "\n").map { $0.split(separator: " ").joined(separator: " ") }
         #expect(words.contains("capacity, all nodes 600,000 1,200,000 2.00"))
-        #expect(words.contains("memory per payment 24.0 bytes 24.0 bytes 1.00"))
+        #expect(words.contains("log per payment 200 bytes 200 bytes 1.00"))
         #expect(text.split(separator: "\n").allSatisfy { $0.count < 80 })
     }
 }

@@ -12,7 +12,7 @@ enum PlanSample {
         requirements.growth.middle = 1
         requirements.growth.high = 2
         requirements.years = 2
-        requirements.machines = [machine(16e9, 0.2), machine(64e9, 0.4), machine(256e9, 1.6)]
+        requirements.machines = [machine(4e9, 0.2), machine(16e9, 0.4), machine(256e9, 1.6)]
         return requirements
     }()
 
@@ -35,9 +35,7 @@ enum PlanSample {
         ]
         record.overload = PlanRecord.Overload(rate: 780_000, recoveryTime: 1.8, recoveryRate: 540_000)
         (record.debtors, record.shardRate) = ([0.2], 200_000)
-        record.memoryBytesPerPayment = 24
-        record.diskBytesPerPayment = 200
-        record.restartMicrosPerPayment = 0.4
+        record.logBytesPerPayment = 200
         change(&record)
         return record
     }

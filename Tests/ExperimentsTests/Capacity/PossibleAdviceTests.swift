@@ -50,11 +50,14 @@ struct PossibleAdviceTests {
             // Slots are not infinitely small.
             let growth = pow(1 + wanted.growth.middle, Double(year)) * 0.99
             let peak = wanted.peak * wanted.events * growth
-            let kept = fullest * (wanted.average ?? 0) * growth * 86_400 * Double(wanted.retainedDays + 2)
+            let daily = (wanted.average ?? 0) * growth * 86_400
+            let kept = fullest * daily * Double(wanted.retainedDays + 2)
+            // The institution with half of all refunds may be on the same machine.
+            let rows = max(fullest, 0.5) * daily * 0.03 * 30
             #expect(fullest * peak <= 0.7 * nodeRate * speed, "\(offer)")
             #expect(largest * peak <= 0.7 * (record.shardRate ?? nodeRate) * speed, "\(offer)")
-            #expect(kept * (record.memoryBytesPerPayment ?? 28) <= 0.8 * machine.memoryBytes, "\(offer)")
-            #expect(kept * (record.diskBytesPerPayment ?? 300) <= 0.8 * machine.diskBytes, "\(offer)")
+            #expect((fullest * daily * 2 + rows) * 2.5 + 9e8 <= 0.8 * machine.memoryBytes, "\(offer)")
+            #expect(kept * ((record.logBytesPerPayment ?? 300) + 22) + rows * 39 <= 0.8 * machine.diskBytes, "\(offer)")
         }
     }
 
@@ -82,8 +85,8 @@ struct PossibleAdviceTests {
         record.searches = pick([[], [PlanSample.search(.nothing, nodes, rate, pick([.found, .noisy, .atLeast]))]])
         record.debtors = pick([[], [0.6], [0.1, 0.1, 0.1], Population.generate().largest.map(\.share)])
         (record.share, record.imbalance) = (draw(0.2, 4), draw(1, 1.4))
-        (record.shardRate, record.memoryBytesPerPayment) = (
-            pick([nil, rate * draw(0.2, 1)]), pick([nil, draw(3, 60)])
+        (record.shardRate, record.logBytesPerPayment) = (
+            pick([nil, rate * draw(0.2, 1)]), pick([nil, draw(130, 400)])
         )
 
         let forecast = Forecast(record, wanted)

@@ -74,7 +74,7 @@ struct TrialTests {
             run.load.rejected = rejected.merging(["accountInsufficientFunds": 4_000, "creditorUnknown": 900]) { $1 }
             return Trial(run, loss: .nothing, ServiceLevelObjective())
         }
-        let (usual, full) = (trial([:]), trial(["notRefundable": 3_000]))
+        let (usual, full) = (trial([:]), trial(["insufficientFunds": 3_000]))
         #expect(usual.verdict(ServiceLevelObjective()) == .valid && usual.unserved == 0)
         #expect(full.verdict(ServiceLevelObjective()) == .valid && full.unserved == 0.03)
         for reason in ["debtorTimeout", "debtorOffline"] {

@@ -93,8 +93,6 @@ struct BookTests {
         #expect(evaluated(.init()).verdict == .failed)
         #expect(evaluated(.init()).reasons == ["refunds: participant 1 has refunded too much"])
         #expect(evaluated(nil).verdict == .valid, "in a cluster that ran before, it may be somebody else's")
-        let full = EvaluationSample.evaluated { $0.load.rejected = ["notRefundable": 40] }
-        #expect(full.verdict == .valid && full.text(in: "RUN").contains("40 refunds found no room"))
     }
 
     @Test func whatNeverHappenedIsNotClaimed() {

@@ -1,5 +1,4 @@
-# The peak of 'suanpan demo', and its cluster. The surge is short, because the ledger has room for the refunds of only
-# about a million payments.
+# The peak of 'suanpan demo', and its cluster.
 version: 1
 name: midnight
 cluster: {sites: 3x1, shards: 6}

@@ -18,7 +18,8 @@ struct ConnectionTable {
     mutating func add(authority: Authority, dialled: NodeID?, now: MonotonicTime) -> Connection {
         let slot = free.popLast() ?? slots.count
         if slot == slots.count { slots.append((0, nil)) }
-        slots[slot].generation += 1
+        // Short connections all take the same slot. With 100 of them a second, this wraps in the second year.
+        slots[slot].generation = slots[slot].generation % .max + 1
         let account = accounts[authority.account] ?? Account(number: accounts.count)
         accounts[authority.account] = account
         let connection = Connection(

@@ -19,6 +19,9 @@ uint64_t suanpan_thread_cpu_nanoseconds(void);
 /// Number of bytes of this process that are in memory; 0 if /proc does not exist.
 uint64_t suanpan_resident_bytes(void);
 
+/// Bytes of memory that this process can get: those of the machine, or the limit of its cgroup (version 2).
+uint64_t suanpan_memory_limit(void);
+
 /// Reserves disk space for the first `bytes` of a file and makes the file at least that long. If the file system cannot
 /// reserve space, only the length changes.
 int suanpan_reserve_space(int file, uint64_t bytes);

@@ -8,8 +8,8 @@ struct ClusterStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show the health of the cluster, its nodes and its shards.",
         discussion: """
-            Exit codes: 0 healthy (all replicas in sync, no blocker), 4 degraded (a replica is not voting, or some \
-            money cannot move), 5 down (some shards cannot clear payments).
+            Exit codes: 0 healthy (all replicas in sync, no blocker), 4 degraded (a replica is not voting or lacks \
+            runs, or some money cannot move), 5 down (some shards cannot clear payments).
 
             Example:
               suanpan cluster status --shards

@@ -29,12 +29,8 @@ struct Demo: Sendable {
     func measureMachine(for plan: DemoPlan) async throws -> DemoPlan {
         display.begin(.machine, "measuring how many payments it can take")
         var experiment = Experiment(plan.trial, on: testbed)
-        experiment.configure = {
-            // With a limit on the payments in flight, a slow machine gets no long backlog.
-            $0.maximumPending = plan.peak / 4
-            // The ledger's room for refunds is left to the other two loads.
-            $0.refunds = false
-        }
+        // With a limit on the payments in flight, a slow machine gets no long backlog.
+        experiment.configure = { $0.maximumPending = plan.peak / 4 }
         let reached = try await run(experiment).load.decidedPerSecond
         let fitted = plan.fitted(toTrial: reached)
         display.update { $0.expect(fitted) }

@@ -51,10 +51,7 @@ package enum DemoFindings {
 
     /// What the mix does not intend. A rate alone would hide it.
     private static func trouble(_ load: LoadResult) -> [String] {
-        let counts = [
-            (load.rejected[Outcome.notRefundable.name] ?? 0, "refunds found no room in the ledger"),
-            (load.refusedCount, "refused"), (load.unknown, "timed out"), (load.notSent, "not sent"),
-        ]
+        let counts = [(load.refusedCount, "refused"), (load.unknown, "timed out"), (load.notSent, "not sent")]
         let parts = counts.filter { $0.0 > 0 }.map { "\($0.0.grouped) \($0.1)" }
         return parts.isEmpty ? [] : [parts.joined(separator: ", ")]
     }

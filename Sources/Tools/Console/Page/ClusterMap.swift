@@ -137,6 +137,7 @@ struct ClusterMap {
         if faults.areClientsPartitioned { return "no clients" }
         if faults.clockMilliseconds != 0 { return "clock skew" }
         if !node.notVoting.isEmpty { return "\(node.notVoting.count) not voting" }
+        if node.lacksRuns != nil { return "lacks runs" }
         return snapshot.status.isBehind(node) ? "catching up" : nil
     }
 

@@ -66,8 +66,6 @@ extension ClusterSource {
         _ = try simulated()
         var load = try await configureLoad(plan)
         load.mix = .clearing
-        // One large load would fill a shard's table of refunds, and the cluster would be degraded for days.
-        load.refunds = false
         return try await LoadRunner.run(load)
     }
 

@@ -42,16 +42,20 @@ struct Fleet: Sendable {
     /// One thread does most of the work of a node. So more than one core counts only if it was measured.
     var usableCores: Double { max(record.coresPerNode, 1) }
 
-    /// What a machine needs for a share of the payments, with headroom: in measured cores, or in bytes.
-    func need(_ resource: Resource, share: Double, growth: Double) -> Double {
+    /// What a machine needs for its shards, with headroom: in measured cores, or in bytes.
+    func need(_ resource: Resource, _ part: Layout.Part, growth: Double) -> Double {
+        let daily = growth * average * 86_400
+        let rows = part.refunds * daily * StorageCost.refunds * Double(Limits.refundDays)
         switch resource {
         case .cpu, .leader:
             let rate = resource == .cpu ? basis.nodeRate : basis.leaderRate
-            return share * growth * peak / rate * record.coresPerNode / Self.usableSpeed
-        case .memory, .disk:
-            let bytes: KeyPath<Space, Double> = resource == .memory ? \.memoryBytes : \.diskBytes
-            let stored = paymentsKept(share: share, growth: growth) * record.storedPayment[keyPath: bytes]
-            return (Space.emptyNode[keyPath: bytes] + stored) / Self.usableSpace
+            return part.share * growth * peak / rate * record.coresPerNode / Self.usableSpeed
+        case .memory:
+            let open = part.share * daily * Double(Self.openDays)
+            return StorageCost.memory(openIDs: open, refundRows: rows, replicas: part.shards) / Self.usableSpace
+        case .disk:
+            let kept = part.share * daily * Double(requirements.retainedDays + Self.openDays)
+            return StorageCost.disk(keptIDs: kept, refundRows: rows, log: record.logBytes) / Self.usableSpace
         }
     }
 
@@ -64,12 +68,8 @@ struct Fleet: Sendable {
         }
     }
 
-    func paymentsKept(share: Double, growth: Double) -> Double {
-        share * growth * average * 86_400 * Double(requirements.retainedDays + Self.openDays)
-    }
-
-    /// The share for which the fullest of so many machines needs a resource.
-    func share(_ resource: Resource, _ layout: Layout, machines: Int) -> Double {
+    /// The shards for which the fullest of so many machines needs a resource.
+    func part(_ resource: Resource, _ layout: Layout, machines: Int) -> Layout.Part {
         if resource == .leader { return layout.largest }
         return layout.fullest(of: machines, replicas: basis.replicas, cities: basis.cities)
     }
@@ -77,8 +77,8 @@ struct Fleet: Sendable {
     /// The growth at which each resource ends, the first one first.
     func ends(_ machine: Machine, _ layout: Layout, machines: Int) -> [(resource: Resource, growth: Double)] {
         Resource.allCases.map { resource in
-            let fixed = need(resource, share: 0, growth: 0)
-            let today = need(resource, share: share(resource, layout, machines: machines), growth: 1)
+            let part = part(resource, layout, machines: machines)
+            let (fixed, today) = (need(resource, part, growth: 0), need(resource, part, growth: 1))
             return (resource: resource, growth: (size(resource, of: machine) - fixed) / (today - fixed))
         }.sorted { $0.growth < $1.growth }
     }

@@ -2,27 +2,16 @@ import ClearingModel
 import Glibc
 import LocalCluster
 
-/// Bytes on one node.
-struct Space {
-    var memoryBytes: Double
-    var diskBytes: Double
-
-    /// What a stored payment of the mix `clearing` takes. It counts where a run has stored too few to measure it.
-    static let payment = Space(memoryBytes: 28, diskBytes: 300)
-    static let emptyNode = Space(memoryBytes: 5e8, diskBytes: Double(Limits.diskReserveBytes + Limits.segmentBytes))
-}
-
-/// What payments take in the memory and on the disks of the nodes.
+/// What payments take in the logs of the nodes.
 struct Footprint {
     /// All nodes together.
     private struct Sample {
         /// Payments, once for each node that has stored them.
         var copies = 0.0
-        var memoryBytes = 0.0
-        var diskBytes = 0.0
+        var logBytes = 0.0
     }
 
-    /// With fewer replicas, buffers and files that were prepared in advance count too much.
+    /// With fewer replicas, files that were prepared in advance count too much.
     private static let leastCopies = 5e7
 
     /// The payments that each node has stored: since it started, and in the whole run.
@@ -30,9 +19,6 @@ struct Footprint {
     private var all: [NodeID: Double] = [:]
     /// The nodes after their first load, and as they were last. One pair for each start.
     private var samples: [(first: Sample, last: Sample)] = []
-
-    /// Payments that the fullest node has stored since it started.
-    var fullest: Double { recent.values.max() ?? 0 }
 
     /// Call this when the nodes start anew.
     mutating func nodesStart() { recent = [:] }
@@ -51,13 +37,13 @@ struct Footprint {
             }
         }
         let sample = Sample(
-            copies: recent.values.reduce(0, +), memoryBytes: Double(run.sum(\.residentBytes, of: "node")),
-            diskBytes: testbed.topology.nodes.reduce(0) { $0 + Self.bytes(in: testbed.workspace.dataDirectory($1.id)) })
+            copies: recent.values.reduce(0, +),
+            logBytes: testbed.topology.nodes.reduce(0) { $0 + Self.bytes(in: testbed.workspace.dataDirectory($1.id)) })
         if isFirst { samples.append((first: sample, last: sample)) } else { samples[samples.count - 1].last = sample }
     }
 
     private static func bytes(in path: String) -> Double {
-        (FileStore.names(path) ?? []).reduce(0) { sum, name in
+        (FileStore.names(path) ?? []).filter { $0.hasPrefix("segment-") }.reduce(0) { sum, name in
             var status = stat()
             return stat("\(path)/\(name)", &status) == 0 ? sum + Double(status.st_size) : sum
         }
@@ -66,13 +52,10 @@ struct Footprint {
     // MARK: - Results
 
     /// For each payment, on each node that keeps it. `nil` = there were too few payments.
-    var memoryBytesPerPayment: Double? { growth(\.memoryBytes) }
-    var diskBytesPerPayment: Double? { growth(\.diskBytes) }
-
-    private func growth(_ bytes: KeyPath<Sample, Double>) -> Double? {
+    var logBytesPerPayment: Double? {
         let copies = samples.reduce(0) { $0 + $1.last.copies - $1.first.copies }
         guard copies >= Self.leastCopies else { return nil }
-        let grown = samples.reduce(0) { $0 + $1.last[keyPath: bytes] - $1.first[keyPath: bytes] }
+        let grown = samples.reduce(0) { $0 + $1.last.logBytes - $1.first.logBytes }
         return grown > 0 ? grown / copies : nil
     }
 

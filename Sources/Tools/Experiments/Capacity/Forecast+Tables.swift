@@ -1,3 +1,4 @@
+import ClearingModel
 import Reports
 import Text
 
@@ -89,26 +90,22 @@ extension Forecast {
 
     private func needs(_ purchase: Purchase) -> Section {
         let (fleet, layout) = (purchase.fleet, purchase.fleet.layout(purchase.best))
-        let fullest = fleet.share(.cpu, layout, machines: purchase.today)
+        let fullest = fleet.part(.cpu, layout, machines: purchase.today)
         func row(_ name: String, _ size: (Resource) -> Double) -> [String] {
             [name, "\(Fixed(max(size(.cpu), size(.leader)), 2))", size(.memory).bytes, size(.disk).bytes]
         }
-        func row(_ name: String, share: Double, years: Int) -> [String] {
-            let growth = fleet.growth(after: years)
-            let payments = fleet.paymentsKept(share: share, growth: growth)
-            let restart = record.restartMicrosPerPayment.map { "\(Fixed($0 * payments / 6e7, 1)) min" }
-            return row(name) { fleet.need($0, share: $0 == .leader ? layout.largest : share, growth: growth) }
-                + [restart ?? "-"]
+        func row(_ name: String, _ part: Layout.Part, years: Int) -> [String] {
+            row(name) { fleet.need($0, $0 == .leader ? layout.largest : part, growth: fleet.growth(after: years)) }
         }
         let rows = [
-            row("a machine has") { fleet.size($0, of: purchase.best.machine) } + ["-"],
-            row("the fullest one needs today", share: fullest, years: 0),
-            row("the largest shard needs today", share: layout.largest, years: 0),
-            row("and in \(year(requirements.years))", share: layout.largest, years: requirements.years),
+            row("a machine has") { fleet.size($0, of: purchase.best.machine) },
+            row("the fullest one needs today", fullest, years: 0),
+            row("the largest shard needs today", layout.largest, years: 0),
+            row("and in \(year(requirements.years))", layout.largest, years: requirements.years),
         ]
         return Section(
             title: "Derived: what must fit one machine, with headroom",
-            header: ["", "usable cores", "memory", "disk", "restart"], rows: rows)
+            header: ["", "usable cores", "memory", "disk"], rows: rows)
     }
 
     private func years(_ purchase: Purchase) -> Section {
@@ -139,7 +136,7 @@ extension Forecast {
     }
 
     private func assumptions(_ fleet: Fleet) -> Section {
-        let (faults, stored) = (requirements.faults, record.storedPayment)
+        let (faults, filter) = (requirements.faults, Fixed(StorageCost.filter, 1))
         let rows = [
             ["--peak", "\(requirements.peak.rate) TPS on a usual day"],
             ["--events", "\(requirements.events.plain) times as many on the busiest day"],
@@ -149,7 +146,15 @@ extension Forecast {
             ["--faults", "\(faults.node.plain) a year of each machine, \(faults.city.plain) of each city"],
             ["--retain", "\(requirements.retainedDays) closed days, and \(Fleet.openDays) open ones"],
             ["--mix", record.mix == .clearing ? "clearing; the banks' own time comes on top" : record.mix.rawValue],
-            ["a payment", "\(stored.memoryBytes.rate) bytes of memory, \(stored.diskBytes.rate) of disk"],
+            [
+                "a payment",
+                "\(filter) bytes of memory on open days, \((record.logBytes + StorageCost.id).rate) of disk",
+            ],
+            ["refunds", "\(StorageCost.refunds.percent) of the payments; one institution sends half"],
+            [
+                "a refund",
+                "\(filter) bytes of memory, \(StorageCost.refundRow.rate) of disk, \(Limits.refundDays) days",
+            ],
             [
                 "utilisation",
                 "\(Fleet.usableSpeed.percent) of capacity, \(Fleet.usableSpace.percent) of memory and disk",

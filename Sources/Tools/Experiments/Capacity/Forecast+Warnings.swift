@@ -16,14 +16,14 @@ extension Forecast {
         if record.mix != .clearing { texts.append("no bank authorised the payments, so they were cheap") }
         if record.unserved >= 0.001 {
             texts.append(
-                "the ledger rejected up to \(record.unserved.percent) of the payments, as it does without room for "
-                    + "refunds or without liquidity. The forecast does not count them as capacity")
+                "the ledger rejected up to \(record.unserved.percent) of the payments, for example for lack of "
+                    + "liquidity. The forecast does not count them as capacity")
         }
         guard let purchase else { return texts }
         let parts = [
             (survival != .nothing && record.search(survival.measured) == nil, survival.name),
             (record.overload == nil, "an overload"), (record.shardRate == nil, "the largest shard alone"),
-            (record.memoryBytesPerPayment == nil || record.diskBytesPerPayment == nil, "memory and disk"),
+            (record.logBytesPerPayment == nil, "the size of the log"),
         ]
         let unmeasured = parts.filter(\.0).map(\.1).joined(separator: ", ")
         if !unmeasured.isEmpty { texts.append("not measured, but assumed: \(unmeasured)") }

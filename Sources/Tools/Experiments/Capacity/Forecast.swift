@@ -52,6 +52,7 @@ package struct Forecast: Sendable {
         let lacking = (limit.resource == .leader ? .cpu : limit.resource).name
         let fastest: Double = requirements.machines.map(\.speed).max() ?? 1
         let isTooFast = best.machine.speed > max(fastest, 3)
+        let largest = { purchase.fleet.need($0, purchase.fleet.layout(best).largest, growth: 1).bytes }
         let texts: [String?] = [
             "Buy \(purchase.today.counted("machine")) today: \(best.machine.text).",
             purchase.hasFittingSize ? nil : "No size of --machine is enough today. This is the nearest one that is.",
@@ -60,6 +61,7 @@ package struct Forecast: Sendable {
             record.debtors.first.map {
                 "The largest debtor has \($0.rounded(places: 2).percent) of the payments, and cannot be split."
             },
+            "The largest shard fits one machine: \(largest(.memory)) memory and \(largest(.disk)) disk today.",
             month(of: first.growth).map { "This is enough until \($0): \(first.resource.name) runs out first." }
                 ?? "This is enough for 50 years.",
             years > requirements.years

@@ -1,5 +1,14 @@
 /// How payments spread over so many shards, if the largest debtors are pinned as in `SlotMap`.
 struct Layout: Sendable {
+    /// What one machine has: a replica of so many shards, with this share of all payments.
+    struct Part {
+        var shards: Int
+        var share: Double
+
+        /// Its share of all refunds, at most. One institution sends half of them, and a second one most of the rest.
+        var refunds: Double { shards == 1 ? (1 + share) / 2 : 1 }
+    }
+
     /// The share of all payments that the largest shard has, that the two largest have together, and so on.
     private let sums: [Double]
 
@@ -17,13 +26,13 @@ struct Layout: Sendable {
     }
 
     var shards: Int { sums.count }
-    var largest: Double { sums[0] }
+    var largest: Part { Part(shards: 1, share: sums[0]) }
 
     /// The most that the fullest machine has. `Placement.spread` counts replicas and does not weigh them, so the
     /// largest shards may meet on one machine.
-    func fullest(of machines: Int, replicas: Int, cities: Int) -> Double {
+    func fullest(of machines: Int, replicas: Int, cities: Int) -> Part {
         // The directory takes a place too. Only with one replica in each city is the spread exactly even.
         let held = ((shards + 1) * replicas + machines - 1) / machines + (replicas == cities ? 0 : 1)
-        return sums[min(held, shards) - 1]
+        return Part(shards: min(held, shards), share: sums[min(held, shards) - 1])
     }
 }

@@ -12,8 +12,7 @@ extension PlanRecord {
         let others = [
             RunFigure("capacity after an overload", overload == nil ? nil : safeRate, .high) { $0.rate },
             RunFigure("capacity of one shard", shardRate, .high) { $0.rate },
-            RunFigure("memory per payment", memoryBytesPerPayment) { "\($0.short) bytes" },
-            RunFigure("disk per payment", diskBytesPerPayment) { "\($0.short) bytes" },
+            RunFigure("log per payment", logBytesPerPayment) { "\($0.short) bytes" },
             RunFigure("CPU time per payment", cost.map { $0.slope * 1e6 }) { "\($0.short) µs" },
         ]
         return (rates + others).compactMap { $0 }

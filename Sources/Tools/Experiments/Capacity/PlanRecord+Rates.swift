@@ -12,12 +12,8 @@ extension PlanRecord {
         return min(rate, overload.recoveryRate)
     }
 
-    /// What a stored payment takes: as measured, or as usual.
-    var storedPayment: Space {
-        Space(
-            memoryBytes: memoryBytesPerPayment ?? Space.payment.memoryBytes,
-            diskBytes: diskBytesPerPayment ?? Space.payment.diskBytes)
-    }
+    /// What a payment takes in the log: as measured, or as usual.
+    var logBytes: Double { logBytesPerPayment ?? StorageCost.usualLog }
 
     /// The largest `Trial.unserved` of the trials that passed.
     var unserved: Double { trials.filter { $0.verdict(slo) == .valid }.map(\.unserved).max() ?? 0 }

@@ -98,11 +98,8 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     package var debtors = Population.generate().largest.map(\.share)
     /// Payments per second that the largest debtor's shard takes within the SLO, if the others are idle.
     package var shardRate: Double?
-    /// What one payment takes on each node that has a copy of it. `nil` = not measured.
-    package var memoryBytesPerPayment: Double?
-    package var diskBytesPerPayment: Double?
-    /// How much longer a node needs to start, for each payment that it keeps.
-    package var restartMicrosPerPayment: Double?
+    /// What one payment takes in the log of each node that has a copy of it. `nil` = not measured.
+    package var logBytesPerPayment: Double?
     /// The payments of the fullest node, divided by the mean of all nodes.
     package var imbalance = 1.0
 

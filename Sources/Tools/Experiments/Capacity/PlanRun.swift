@@ -6,7 +6,7 @@ import Reports
 /// Measures a cluster's capacity.
 ///
 /// ```
-/// reference ──▶ search ──▶ largest debtor, overload, restart ──▶ a node down: outage, search ──▶ reference
+/// reference ──▶ search ──▶ largest debtor, overload ──▶ a node down: outage, search ──▶ reference
 ///           ──▶ a city down: outage, search ──▶ reference
 /// ```
 /// A short run has only the references, the first search, and the largest debtor if time is left.
@@ -62,14 +62,10 @@ package final class PlanRun {
     }
 
     private func measure() async throws {
-        defer {
-            record.memoryBytesPerPayment = stage.footprint.memoryBytesPerPayment
-            record.diskBytesPerPayment = stage.footprint.diskBytesPerPayment
-        }
+        defer { record.logBytesPerPayment = stage.footprint.logBytesPerPayment }
         let population = try await stage.population()
         record.debtors = population.largest.map(\.share)
         try await stage.startBanks()
-        let emptyStart = try await isShort ? nil : stage.restart()
         let fastest = try await reference()
         // The disk is still busy with the payments of the reference.
         try await stage.empty()
@@ -84,7 +80,6 @@ package final class PlanRun {
             if record.overload == nil {
                 stage.log("    inconclusive: the load generator was the bottleneck; \(timeLeft)")
             }
-            if let emptyStart { try await measureRestart(emptyStart) }
             for loss in [Trial.Loss.node, .city] {
                 guard try await lose(loss, at: Self.lossPart * rate) else { continue }
                 try await stage.restore()
@@ -149,15 +144,6 @@ package final class PlanRun {
         guard let found = search.result, found.rate > 0 else { return }
         // The shard has taken its share of the first search too. Institutions still make payouts, on other shards.
         record.shardRate = max(found.range.lowerBound, rate * debtor.share) * (1 - Population.payoutShare)
-    }
-
-    /// - Parameter emptyStart: how many seconds the nodes needed without payments.
-    private func measureRestart(_ emptyStart: Double) async throws {
-        let payments = stage.footprint.fullest
-        // With fewer, the difference may be chance.
-        guard payments > 5e6, let start = try await stage.restart() else { return }
-        stage.log("    \(Readable.seconds(start)) with \(Readable.whole(payments)) payments on a node; \(timeLeft)")
-        record.restartMicrosPerPayment = max(0, start - emptyStart) * 1e6 / payments
     }
 
     /// Returns whether the cluster has lost something.

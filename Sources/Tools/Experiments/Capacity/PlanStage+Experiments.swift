@@ -90,15 +90,6 @@ extension PlanStage {
 
     private func run(_ experiment: Experiment) async throws -> RunRecord {
         isUsed = true
-        var experiment = experiment
-        if !testbed.isOwn {
-            // The trials would fill the shards' tables of refunds, and the cluster would refuse refunds for days.
-            let configure = experiment.configure
-            experiment.configure = { load in
-                configure(&load)
-                load.refunds = false
-            }
-        }
         let run = try await experiment.run()
         if run.interrupted { throw LaunchError.interrupted }
         if let failure = run.faults.first?.failure { throw LaunchError.failed("no power-off: \(failure)") }

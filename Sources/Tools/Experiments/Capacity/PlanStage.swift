@@ -102,7 +102,7 @@ final class PlanStage {
         let topology = testbed.topology
         let copies = payments * Double(topology.placements[0].nodes.count) * Self.reserve
         let reserve = Limits.diskReserveBytes + Limits.segmentBytes * topology.nodes.count
-        let disk = copies * Space.payment.diskBytes + Double(reserve)
+        let disk = copies * (StorageCost.usualLog + StorageCost.id) + Double(reserve)
         if let free = FileStore.freeBytes(workspace.root).map({ Double($0) }), free < disk {
             let advice =
                 testbed.isOwn ? "name a file on a larger disk with --out" : "start the cluster on an empty disk"
@@ -110,7 +110,9 @@ final class PlanStage {
                 "the disk of \(workspace.root) is too small for the next trial: \(free.bytes) are free, and "
                     + "\(disk.bytes) are needed. Free space, or \(advice)")
         }
-        let memory = copies * Space.payment.memoryBytes + Space.emptyNode.memoryBytes
+        // In a used cluster, the replicas have their memory already.
+        let replicas = isUsed ? 0 : topology.shardCount * topology.placements[0].nodes.count
+        let memory = StorageCost.memory(openIDs: copies, refundRows: 0, replicas: replicas)
         let free = Double(Host.freeMemoryBytes)
         guard free < memory else { return nil }
         return .failed(
@@ -144,32 +146,9 @@ final class PlanStage {
         if testbed.isOwn { return try await empty() }
         log("    waiting until the lost nodes have caught up")
         try await testbed.supervisor.heal()
-        try await awaitHealth()
-        footprint.nodesStart()
-    }
-
-    /// Stops all nodes and starts them again. Returns the seconds from their start until every shard has a leader.
-    /// `nil` = the cluster does not belong to the plan.
-    func restart() async throws -> Double? {
-        guard testbed.isOwn else { return nil }
-        log("restarting all nodes, to see how long it takes")
-        footprint.nodesStart()
-        let seconds = try await cancelWhenGracefulShutdown(testbed.restart)
-        try await awaitHealth()
-        try await startBanks()
-        // For a while few nodes lead most shards, and the cluster is faster or slower than usual.
-        try await waitUntil(for: .seconds(30)) {
-            if Task.isShuttingDownGracefully { throw LaunchError.interrupted }
-            return try await testbed.status().shards.allSatisfy { shard in
-                shard.leader == testbed.topology.placements[Int(shard.id)].nodes[0].rawValue
-            }
-        }
-        return seconds
-    }
-
-    private func awaitHealth() async throws {
         try await cancelWhenGracefulShutdown { [testbed] in
             try await testbed.supervisor.awaitHealth(timeout: .seconds(600))
         }
+        footprint.nodesStart()
     }
 }

@@ -55,14 +55,14 @@ extension Fleet {
     /// The cluster that lasts longest, and has the fewest machines and then shards.
     fileprivate func offer(_ machine: Machine, _ layouts: [Layout]) -> Offer {
         let counts = stride(from: basis.cities, through: mostMachines, by: basis.cities).filter { $0 >= basis.replicas }
-        let smallest = layouts.map { share(.cpu, $0, machines: mostMachines) }.min() ?? 1
+        let smallest = layouts.map { part(.cpu, $0, machines: mostMachines).share }.min() ?? 1
         let offers = layouts.map { layout in
             let growths = counts.map { ends(machine, layout, machines: $0)[0].growth }
             let machines = (0...requirements.years).compactMap { year in
                 growths.firstIndex { $0 >= growth(after: year) }.map { counts[$0] }
             }
             // Too few shards would limit the growth after the planned years for good.
-            let isLimiting = share(.cpu, layout, machines: mostMachines) > 1.05 * smallest
+            let isLimiting = part(.cpu, layout, machines: mostMachines).share > 1.05 * smallest
             return (
                 offer: Offer(machine: machine, shards: layout.shards, machines: machines),
                 rank: (-machines.count, isLimiting ? 1 : 0, machines.reduce(0, +))
@@ -74,7 +74,7 @@ extension Fleet {
     /// The machine of an offer, with so much more of what it lacks that it is enough today.
     fileprivate func enlarged(_ offer: Offer) -> Machine {
         func least(_ resource: Resource) -> Double {
-            need(resource, share: share(resource, layout(offer), machines: mostMachines), growth: 1)
+            need(resource, part(resource, layout(offer), machines: mostMachines), growth: 1)
         }
         /// The next number with two digits that say something, if the size is too small.
         func raised(_ size: Double, to need: Double) -> Double {

@@ -27,7 +27,7 @@ package struct Trial: Codable, Hashable, Sendable {
     package var unknown = 0.0
     /// The part that the ledger rejected because a bank got its authorisation request too late, or was offline.
     package var timedOut = 0.0
-    /// The part that it rejected for a reason that the mix does not intend, such as no room for refunds. This is no
+    /// The part that it rejected for a reason that the mix does not intend, such as a lack of liquidity. This is no
     /// error of the SLO, but it is less work than a payment.
     package var unserved = 0.0
     /// Payments in flight at the end, and by how many a second their number grew.

@@ -13,9 +13,6 @@ extension Evaluation {
             facts.append(["", "\(run.load.unknown.grouped) of them were in doubt at first, and were queried again"])
         }
         facts += zip(["gateways", ""], run.gateways?.lines ?? []).map { [$0, $1] }
-        if let count = run.load.rejected[Outcome.notRefundable.name] {
-            facts.append(["", "\(count.counted("refund")) found no room in the ledger, which is no error"])
-        }
         let parts = BookCheck.Part.allCases.map { (name: $0.rawValue, count: run.mainPath.counts[$0] ?? 0) }
         let lists = [
             ["checked", parts.filter { $0.count > 0 }.map { $0.count.counted($0.name) }.joined(separator: ", ")],

@@ -89,7 +89,11 @@ extension ClusterStatus {
             reasons += line(state.rawValue, command) { $0.state == state && $0.disk == nil && !lost($0).isEmpty }
         }
         reasons += diskReasons + dayReasons + notVotingReasons
-        reasons += line("catching up") { $0.notVoting.isEmpty && isBehind($0) }
+        reasons += line("catching up") { $0.notVoting.isEmpty && isBehind($0) && fetchingRuns($0).isEmpty }
+        for node in accepted where !fetchingRuns(node).isEmpty {
+            let shards = ShardList(fetchingRuns(node))
+            reasons.append("node \(node.id) lacks runs of \(shards.named), and fetches them: wait")
+        }
         reasons += creditReasons + blockerReasons
         let waiting = Set(leaderless.map(\.id) + blockedShards).sorted().map { ShardID($0) }
         if !waiting.isEmpty {

@@ -44,9 +44,11 @@ extension ClusterStatus {
         let waiting = Set(leaderless.map(\.id))
         let blocked = Set((blockers ?? []).flatMap(\.shards))
         let underReplicated = underReplicated.subtracting(waiting)
-        let inSync = Set(groups.map(\.id)).subtracting(waiting).subtracting(underReplicated).subtracting(blocked)
+        let lacking = Set(nodes.flatMap { $0.lacksRuns ?? [] })
+        let inSync = Set(groups.map(\.id)).subtracting(waiting.union(underReplicated).union(blocked).union(lacking))
         let states = [
-            ("no leader", waiting), ("blocked", blocked), ("under-replicated", underReplicated), ("in sync", inSync),
+            ("no leader", waiting), ("blocked", blocked), ("under-replicated", underReplicated),
+            ("runs missing", lacking), ("in sync", inSync),
         ]
         return states.filter { !$0.1.isEmpty }.map { [$0.0, ShardList(Array($0.1)).named] }
     }

@@ -41,6 +41,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         /// Why the other nodes refuse this node's certificate, and the command that makes a new one. `nil` = they
         /// accept it, or the node is in sync in all its shards.
         package var certificate: NodeStatus.NotVoting?
+        /// The shards in which its replica is not whole: it lacks runs, or has found them damaged. `nil` = none.
+        package var lacksRuns: [UInt16]?
     }
 
     package struct NotVoting: Codable, Hashable, Sendable {
@@ -150,6 +152,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 } else {
                     .stopped
                 }
+            let lacking = (report?.shards ?? []).filter { $0.missingRunRecords != nil }.map(\.id)
             return Node(
                 id: node.id, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
                 address: "\(node.address):\(node.port)", admin: "http://127.0.0.1:\(node.admin)",
@@ -157,7 +160,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                     shard.notVoting.map { NotVoting(shard: shard.id, reason: $0) }
                 } ?? [],
                 accepted: report?.accepted, lag: nil, freeBytes: report?.freeBytes, disk: nil, faults: report?.faults,
-                speed: report?.speed)
+                speed: report?.speed, lacksRuns: lacking.isEmpty ? nil : lacking)
         }
         let groups = topology.placements.map { group($0, reports: reports) }
         let lags = lags(groups, reports: reports)
@@ -248,12 +251,30 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         return lags.filter { !unknown.contains($0.key) }
     }
 
-    /// Whether a node runs, but a replica on it lags by more entries than its leader sends at a time. If the other
-    /// nodes stopped now, payments would wait for it.
+    /// Whether a node runs, but a replica on it lags by more entries than its leader sends at a time, or still
+    /// fetches runs. If the other nodes stopped now, payments would wait for it.
     package func isBehind(_ node: Node) -> Bool {
         let hasReplica = groups.contains { $0.leader != nil && $0.replicas.contains(node.id) }
         guard node.state == .running, hasReplica else { return false }
-        return node.lag.map { $0 > UInt64(Limits.maximumInflightEntries) } ?? true
+        return node.lag.map { $0 > UInt64(Limits.maximumInflightEntries) } ?? true || !fetchingRuns(node).isEmpty
+    }
+
+    /// The shards of which a node lacks runs, while another running node is whole. If none is, waiting may not help,
+    /// and the leader reports a blocker.
+    func fetchingRuns(_ node: Node) -> [UInt16] {
+        shards.filter { node.lacksRuns?.contains($0.id) == true && !wholeReplicas(of: $0).isEmpty }.map(\.id)
+    }
+
+    /// The shards of which other nodes lack runs that only these nodes can send.
+    package func shards(wholeOnlyOn ids: [UInt32]) -> [ShardID] {
+        let fetching = Set(nodes.filter { !ids.contains($0.id) }.flatMap(fetchingRuns))
+        return shards.filter { fetching.contains($0.id) && wholeReplicas(of: $0).allSatisfy(ids.contains) }
+            .map { ShardID($0.id) }
+    }
+
+    private func wholeReplicas(of shard: Group) -> [UInt32] {
+        nodes.filter { $0.state == .running && $0.lacksRuns?.contains(shard.id) != true }.map(\.id)
+            .filter(shard.replicas.contains)
     }
 
     /// All groups, the directory first.

@@ -45,6 +45,10 @@ extension Supervisor {
                     "payments would be lost: most disks of \(shards.map(\.shard).named) would be empty. Wipe fewer "
                         + "nodes")
             }
+            let needed = status.shards(wholeOnlyOn: fault.nodes)
+            guard needed.isEmpty else {
+                throw .failed("runs would be lost: the other replicas of \(needed.named) still fetch them. Wait")
+            }
         }
         // A node that responds says whether it has started with the permission.
         let closed = status.nodes.filter { node in

@@ -129,10 +129,10 @@ extension Workspace {
     private func formerData(_ node: NodeID) -> String { "\(nodeDirectory(node))/former-data" }
 
     /// Waits until the new replica votes in every group, no older replica of the same node is a member, and the new
-    /// replica has caught up.
+    /// replica has caught up. It must also be whole: until then, the old data may have the only copy of a run.
     package func awaitReplica(_ replica: ReplicaID, timeout: Duration) async throws {
         let shards = try topology().shards(on: replica.node)
-        var waiting = shards
+        var (waiting, awaited) = (shards, "voter")
         // The replica has caught up when it has applied what a leader had committed when it first had that replica.
         var goals: [UInt16: UInt64] = [:]
         let isBack = try await waitUntil(every: .milliseconds(200), for: timeout) {
@@ -141,12 +141,14 @@ extension Workspace {
             goals.merge(led.map { ($0.id, $0.commit) }) { first, _ in first }
             let own = reports.first { $0.node == replica.node.rawValue }?.shards ?? []
             let done = own.filter { shard in led.contains { $0.id == shard.id } && shard.applied >= goals[shard.id]! }
-            waiting = shards.filter { shard in !done.contains { $0.id == shard.rawValue } }
+            let whole = done.filter { $0.missingRunRecords == nil }.map(\.id)
+            waiting = shards.filter { !whole.contains($0.rawValue) }
+            if done.count == shards.count { awaited = "whole replica" }
             return waiting.isEmpty
         }
         guard isBack else {
             throw LaunchError.timeout(
-                waitingFor: "node \(replica.node) as a voter of every shard", timeout,
+                waitingFor: "node \(replica.node) as a \(awaited) of every shard", timeout,
                 state: "not yet in \(waiting.named); to continue, type the same command again")
         }
     }
