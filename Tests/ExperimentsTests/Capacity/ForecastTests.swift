@@ -20,9 +20,10 @@ struct ForecastTests {
 
     @Test func text() {
         let expected = """
-            Buy 3 machines today: 8 cores, 256 GB memory, 2 TB disk.
+            Buy 3 machines today: 8 cores, 16 GB memory, 2 TB disk.
             Make 5 shards, with 3 replicas in 3 cities.
             The largest debtor has 20% of the payments, and cannot be split.
+            The largest shard fits one machine: 3.7 GB memory and 221 GB disk today.
             This is enough until 2026-01: CPU runs out first.
             In 2028 you need 18 machines of this size.
             The measured cluster takes 600,000 TPS within p99 20 ms.
@@ -32,28 +33,28 @@ struct ForecastTests {
 
             Derived: the machines of each size, and when more do not help
             cores  memory  disk  shards  today  $/hour  2028  limit
-                8  16 GB   2 TB       5      -       -     -  now: memory
-                8  64 GB   2 TB       9      6    2.40     -  2027-08: memory
+                8  4 GB    2 TB       5     18    3.60     -  2026-02: memory
+                8  16 GB   2 TB       5      3    1.20    18  2028-05: CPU
                 8  256 GB  2 TB       5      3    4.80    18  2028-05: CPU
 
             Derived: what must fit one machine, with headroom
-                                           usable cores  memory  disk    restart
-            a machine has                          2.00  256 GB  2 TB    -
-            the fullest one needs today            1.93  104 GB  866 GB  23.0 min
-            the largest shard needs today          0.39  21 GB   174 GB  4.6 min
-            and in 2028                            1.54  84 GB   693 GB  18.4 min
+                                           usable cores  memory  disk
+            a machine has                          2.00  16 GB   2 TB
+            the fullest one needs today            1.93  9.4 GB  1 TB
+            the largest shard needs today          0.39  3.7 GB  221 GB
+            and in 2028                            1.54  11 GB   868 GB
 
             Derived: the peak for low, middle and high growth; machines for the middle one
             year      low   middle       high  machines  average  $/million
-            2026  135,000  135,000    135,000         3   10,000      0.133
-            2027  203,000  270,000    405,000         9   20,000      0.200
-            2028  304,000  540,000  1,220,000        18   40,000      0.200
+            2026  135,000  135,000    135,000         3   10,000      0.033
+            2027  203,000  270,000    405,000         9   20,000      0.050
+            2028  304,000  540,000  1,220,000        18   40,000      0.050
 
             Derived: what runs out first with 3 machines
                               low      middle   high     what helps
             CPU               2026-02  2026-01  2026-01  more machines
-            disk              2028-01  2027-03  2026-10  more machines
-            memory            2028-03  2027-04  2026-10  more machines
+            memory            2027-06  2026-11  2026-07  more machines
+            disk              2027-09  2026-12  2026-08  more machines
             the leader's CPU  2030-01  2028-05  2027-07  faster cores
 
             Measured
@@ -75,7 +76,9 @@ struct ForecastTests {
             --faults     1 a year of each machine, 0.1 of each city
             --retain     2 closed days, and 2 open ones
             --mix        clearing; the banks' own time comes on top
-            a payment    24 bytes of memory, 200 of disk
+            a payment    2.5 bytes of memory on open days, 223 of disk
+            refunds      3% of the payments; one institution sends half
+            a refund     2.5 bytes of memory, 39 of disk, 30 days
             utilisation  70% of capacity, 80% of memory and disk
             scaling      linear with machines, and with cores up to 2
 
@@ -93,11 +96,12 @@ struct ForecastTests {
 
     @Test func theSizeThatLastsLongestWinsAndThenTheCheapest() {
         func choice(_ machines: (memoryBytes: Double, price: Double?)...) -> Double? {
-            Self.summary({ _ in }, { $0.machines = machines.map(PlanSample.machine) }).buy?.machine.memoryBytes
+            let sizes = machines.map(PlanSample.machine)
+            return Self.summary({ _ in }, { ($0.machines, $0.years) = (sizes, 1) }).buy?.machine.memoryBytes
         }
-        #expect(choice((8e9, 0.1), (32e9, 0.6), (256e9, 1.6)) == 32e9)
-        #expect(choice((8e9, 0.1), (32e9, 1.6), (256e9, 1.6)) == 256e9)
-        #expect(choice((16e9, 0.1), (256e9, nil)) == 256e9, "without prices, the fewest machines")
+        #expect(choice((4e9, 0.01), (8e9, 0.2), (256e9, 1.6)) == 8e9)
+        #expect(choice((4e9, 0.01), (8e9, 1.6), (256e9, 1.6)) == 256e9)
+        #expect(choice((8e9, 0.1), (256e9, nil)) == 256e9, "without prices, the fewest machines")
     }
 
     /// The largest shard has 1.5 billion ids of two open days, and 2.1 billion refund rows: 9.1 GB of filters.
@@ -113,14 +117,16 @@ struct ForecastTests {
     }
 
     @Test func aRangeCountsWithItsLowEnd() {
-        let ask: (inout PlanRequirements) -> Void = { ($0.peak, $0.survive) = (250_000, .nothing) }
+        let ask: (inout PlanRequirements) -> Void = {
+            ($0.peak, $0.survive, $0.machines) = (250_000, .nothing, [PlanSample.machine(256e9, 1.6)])
+        }
         let moved = Self.summary({ $0.references = [1_000_000, 1_180_000] }, ask)
         #expect(moved.verdict == .unknown)
         let remark = "takes 500,000 to 720,000 TPS within p99 20 ms. The forecast uses the low end."
         #expect(moved.conclusion.contains { $0.contains(remark) }, "\(moved)")
         let low = Self.summary({ ($0.searches[0].found.rate, $0.shardRate) = (500_000, 200_000 / 1.18) }, ask)
-        #expect(low.verdict == .valid && moved.conclusion.prefix(5) == low.conclusion.prefix(5))
-        #expect(moved.conclusion.prefix(5) != Self.summary({ _ in }, ask).conclusion.prefix(5))
+        #expect(low.verdict == .valid && moved.conclusion.prefix(6) == low.conclusion.prefix(6))
+        #expect(moved.conclusion.prefix(6) != Self.summary({ _ in }, ask).conclusion.prefix(6))
     }
 
     @Test func everyMeasurementHasAForecast() {

@@ -19,7 +19,7 @@ struct PlanPageTests {
     @Test func thePageShowsAllParts() {
         let html = PlanPage.html(Self.record(), PlanSample.requirements)
         #expect(PageTags.problems(ofReport: html) == [])
-        #expect(html.contains("<h1>Buy 3 machines today: 8 cores, 256 GB memory"))
+        #expect(html.contains("<h1>Buy 3 machines today: 8 cores, 16 GB memory"))
         // Three charts of latency, with dots in two colours, and the forecast.
         #expect(html.split(separator: "<h3>").count == 5)
         #expect(html.contains("path class='dot'") && html.contains("path class='dot orange'"))
