@@ -58,6 +58,24 @@ extension TimedProcesses {
         #expect(load["unknown"] as? Int == 0 && (load["apart"] as? [String: Any])?["debtorTimeout"] != nil, "\(load)")
     }
 
+    /// More payments than a memtable has, so the repeats include ids that are only in a run.
+    @Test func aSmallBillion() throws {
+        let bench = try DiskPlace()
+        defer { bench.end() }
+        let outcome = try bench.start("--case", "billion", "--payments", "600000", "--json").wait(seconds: 240)
+        let record = try #require((outcome.json["storage"] as? [[String: Any]])?.first, "\(outcome)")
+        #expect(outcome.code == 0 && record["verdict"] as? String == "valid", "\(outcome)")
+        let points = try #require(record["points"] as? [[String: Double]])
+        #expect(points.map { $0["payments"] } == (1...10).map { Double($0) * 60_000 })
+        #expect(points.allSatisfy { $0.values.allSatisfy { $0 > 0 } }, "\(points)")
+        let figures = try #require(record["figures"] as? [[String: Any]])
+        let value = { (name: String) in figures.first { $0["name"] as? String == name }?["value"] as? Int }
+        #expect(value("old ids sent again") == 61_200 && value("old ids decided again") == 0)
+        #expect(value("refund rows of 30 days") == 12_000)
+        #expect(value("of 12,000 samples, one more unit: refundExceeded") == 12_000)
+        #expect(try bench.leftovers.isEmpty)
+    }
+
     @Test func anInterruptedBenchmark() throws {
         let bench = try DiskPlace()
         defer { bench.end() }
@@ -74,7 +92,8 @@ extension TimedProcesses {
         defer { bench.end() }
         for (arguments, says) in [
             (["--case", "quick"], "choose one of single-max"), (["--duration", "0"], "give 1s to 50m"),
-            (["--kills", "0"], "give 1 to 100"), (["--compare", "nowhere.json"], "there is no run in nowhere.json"),
+            (["--kills", "0"], "give 1 to 100"), (["--payments", "50000"], "go with --case billion"),
+            (["--compare", "nowhere.json"], "there is no run in nowhere.json"),
         ] {
             let outcome = try bench.start(arguments).wait()
             #expect(

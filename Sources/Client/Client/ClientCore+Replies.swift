@@ -132,7 +132,9 @@ extension ClientCore {
         }
         let route = Int(slab.entries[Int(slot)].route)
         endProbe(slot)
-        guard refusal.code.isTransient, !(routes[route].isFixed && refusal.code == .notLeader) else {
+        guard refusal.code.isTransient, !(routes[route].isFixed && refusal.code == .notLeader),
+            configuration.retriesLogged || !refusal.inDoubt
+        else {
             return refusedForGood(slot, refusal, now, &out)
         }
         unsend(slot)

@@ -31,6 +31,8 @@ package struct ClientConfiguration: Sendable {
     package var resendAfter = Span.seconds(1)
     /// A request without a reply is always sent again after this time.
     package var resendAlways = Span.seconds(8)
+    /// Whether a request is sent again after a refusal that says that it may be logged. Otherwise it ends as `unknown`.
+    package var retriesLogged = true
     /// First and longest backoff between two attempts to find a leader. Each attempt is one small request.
     package var backoffMinimum = Span.milliseconds(10)
     package var backoffMaximum = Span.milliseconds(50)

@@ -7,6 +7,7 @@ import Glibc
 import LocalCluster
 import ServiceLifecycle
 import Subprocess
+import Text
 
 struct BenchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -17,6 +18,10 @@ struct BenchCommand: AsyncParsableCommand {
             is a scenario file. These are built in, with three nodes:
 
             \(Benchmark.cases.map(summary).joined(separator: "\n"))
+
+            These cases have one node, no audit, and run only with --case:
+
+            \(StorageCase.all.map { "\($0.name): \($0.about)" }.joined(separator: "\n"))
 
             Exit codes: 0 every case is valid, 1 a case failed or its audit is invalid, 2 something was not checked, \
             3 a case is inconclusive (the load generator was the bottleneck), 130 interrupted.
@@ -29,7 +34,7 @@ struct BenchCommand: AsyncParsableCommand {
     @Option(
         name: .customLong("case"),
         help: "A built-in case, or a scenario file. Repeat the option for more (default: the standard cases).",
-        completion: .list(Benchmark.cases.map(\.name)))
+        completion: .list(names))
     var cases: [String] = []
     @Option(
         in: DurationOption(seconds: 1)...DurationOption(argument: "50m")!,
@@ -38,11 +43,16 @@ struct BenchCommand: AsyncParsableCommand {
     @Option(in: 1...100, help: "Leader kills of the case failover (usually 10).") var kills: Int?
     @Option(in: 1...Limits.maximumShards, help: "Clearing shards (usually 6).") var shards: Int?
     @Option(help: "The same seed gives the same payments (usually 1).") var seed: UInt64?
+    @Option(in: 10_000...10_000_000_000, help: "Payments of the cases billion and old-payments.") var payments: Int?
+    @Option(help: "Another version of suanpan, as the node of these two cases.", completion: .file())
+    var nodeProgram: String?
     @OptionGroup var output: OutputOptions
     @Option(help: "An earlier result, as JSON: print the ratio of every figure to it.", completion: .file())
     var compare: String?
     @Option(help: "The version under test (default: the git commit of the program's folder).") var commit: String?
     @Flag(help: "Print a line for each second of the load.") var verbose = false
+
+    private static let names = Benchmark.cases.map(\.name) + StorageCase.all.map(\.name)
 
     private static func summary(_ one: Scenario) -> String {
         "\(one.name): \(one.about)\(Benchmark.standard.contains(one.name) ? "" : " (only with --case)")"
@@ -50,22 +60,29 @@ struct BenchCommand: AsyncParsableCommand {
 
     func run() async throws {
         // The user learns of a wrong name at once, and not after ten minutes.
-        let scenarios = try (cases.isEmpty ? Benchmark.standard : cases).map(scenario)
+        let storage = cases.compactMap(storageCase)
+        let scenarios = try (cases.isEmpty ? Benchmark.standard : cases).filter { storageCase($0) == nil }.map(scenario)
+        if storage.isEmpty, payments != nil || nodeProgram != nil {
+            throw FlagError("--payments and --node-program go with --case billion or --case old-payments")
+        }
         let old = try compare.map { try RunFile(path: $0) }
         let version = if let commit { commit } else { await Self.commit() }
         var benchmark = try Benchmark(in: dir, commit: version, log: Terminal.note)
         benchmark.isVerbose = verbose
         Terminal.note("\(version), \(Host.machine)")
         Terminal.note("TLS 1.3, fdatasync before every acknowledgement; nodes and load share the cores")
-        let (file, problem) = try await interruptible { [benchmark] in await Self.run(scenarios, benchmark) }
-        output.render(file, text: BenchText.report(file.runs))
+        let (file, problem) = try await interruptible { [benchmark] in await Self.run(scenarios, storage, benchmark) }
+        let tables = file.runs.isEmpty && file.storage != nil ? [] : [BenchText.report(file.runs)]
+        output.render(file, text: (tables + (file.storage ?? []).map(\.text)).joined(separator: "\n"))
         if let old { (output.json ? Terminal.note : Terminal.out(_:))(RunComparison(old: old, new: file).text) }
         let code = problem ?? file.verdict.exitCode
         if code != ExitStatus.ok { throw ExitCode(code) }
     }
 
     /// Also returns an exit code, if a case did not run to its end.
-    private static func run(_ scenarios: [Scenario], _ benchmark: Benchmark) async -> (RunFile, Int32?) {
+    private static func run(_ scenarios: [Scenario], _ storage: [StorageCase], _ benchmark: Benchmark) async -> (
+        RunFile, Int32?
+    ) {
         var (file, code) = (RunFile(runs: []), Int32?.none)
         for scenario in scenarios {
             Terminal.note("\(scenario.name): \(scenario.about)")
@@ -82,14 +99,29 @@ struct BenchCommand: AsyncParsableCommand {
                 code = ExitStatus.failed
             }
         }
-        return (file, code)
+        for one in storage where !Task.isShuttingDownGracefully {
+            Terminal.note("\(one.name): \(one.payments.grouped) payments on one node")
+            do {
+                file.storage = (file.storage ?? []) + [try await benchmark.run(one)]
+            } catch {
+                Terminal.note("  \(one.name) failed: \(error)")
+                code = ExitStatus.failed
+            }
+        }
+        return (file, Task.isShuttingDownGracefully ? ExitStatus.interrupted : code)
+    }
+
+    private func storageCase(_ name: String) -> StorageCase? {
+        guard var storage = StorageCase.all.first(where: { $0.name == name }) else { return nil }
+        (storage.payments, storage.program) = (payments ?? storage.payments, nodeProgram)
+        return storage
     }
 
     private func scenario(_ name: String) throws -> Scenario {
         let builtIn = Benchmark.cases.first { $0.name == name }
         let read = { try ScenarioFile.read($0, file: name, defaults: Scenario(name: "")) }
         guard var scenario = try builtIn ?? FileStore.read(name).map(read) else {
-            let names = Benchmark.cases.map(\.name).joined(separator: ", ")
+            let names = Self.names.joined(separator: ", ")
             throw FlagError("--case '\(name)': choose one of \(names), or name a scenario file")
         }
         guard scenario.cluster != nil else {

@@ -22,9 +22,9 @@ package struct Benchmark: Sendable {
     /// What a payment takes on disk: in three logs, checkpoints and the journal, with a reserve.
     private static let bytesPerPayment: UInt64 = 680
 
-    private let root: String
-    private let commit: String
-    private let log: @Sendable (String) -> Void
+    let root: String
+    let commit: String
+    let log: @Sendable (String) -> Void
     /// Whether `log` gets a line for every second.
     package var isVerbose = false
 
@@ -38,7 +38,7 @@ package struct Benchmark: Sendable {
     /// Makes the cluster, measures, and audits. No process is left afterwards, even after an error. The files are kept
     /// only if something is wrong.
     package func run(_ scenario: Scenario) async throws -> RunRecord {
-        try requireSpace(for: scenario)
+        try requireSpace((scenario.load.payments ?? 0) * Self.bytesPerPayment, for: scenario.name)
         let workspace = Workspace(path: "\(root)/\(scenario.name)")
         let testbed = try await Testbed.start(for: scenario, in: workspace)
         do {
@@ -76,11 +76,10 @@ package struct Benchmark: Sendable {
         return run
     }
 
-    private func requireSpace(for scenario: Scenario) throws(LaunchError) {
-        let needed = (scenario.load.payments ?? 0) * Self.bytesPerPayment
+    func requireSpace(_ needed: UInt64, for name: String) throws(LaunchError) {
         guard let free = FileStore.freeBytes(root), free < needed else { return }
         throw .configuration(
-            "the case \(scenario.name) needs \((needed >> 30) + 1) GB of disk, \(root) has \(free >> 30) GB free")
+            "the case \(name) needs \((needed >> 30) + 1) GB of disk, \(root) has \(free >> 30) GB free")
     }
 }
 

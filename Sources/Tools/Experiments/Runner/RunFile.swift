@@ -8,6 +8,7 @@ package struct RunFile: Codable, Sendable {
 
     private var version = currentVersion
     package var runs: [RunRecord]
+    package var storage: [StorageRecord]?
     /// A plan keeps only the figures of its many runs.
     package var plan: PlanRecord?
     /// What follows from the plan. It is written for scripts.
@@ -33,5 +34,5 @@ package struct RunFile: Codable, Sendable {
         self = read
     }
 
-    package var verdict: Verdict { .worst(of: runs.map { Evaluation($0).verdict }) }
+    package var verdict: Verdict { .worst(of: runs.map { Evaluation($0).verdict } + (storage ?? []).map(\.verdict)) }
 }

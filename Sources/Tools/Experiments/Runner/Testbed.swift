@@ -4,6 +4,8 @@ import Faults
 import Glibc
 import LocalCluster
 import ServiceLifecycle
+import Subprocess
+import SystemPackage
 
 /// The cluster on which experiments run, one after the other: a new one with its own supervisor, or one that runs
 /// already. The processes of a new one end with this process, whatever happens to it.
@@ -28,10 +30,12 @@ package struct Testbed: Sendable {
     /// Makes the cluster of a scenario, with generated participants, and returns when it is healthy. An earlier testbed
     /// in this workspace is removed. If the start fails, the logs stay.
     ///
-    /// - Parameter cpus: how many CPUs each node may use; `nil` = as many as it needs.
+    /// - Parameters:
+    ///   - cpus: how many CPUs each node may use; `nil` = as many as it needs.
+    ///   - program: another version of this program, which the processes run.
     package static func start(
         for scenario: Scenario, in workspace: Workspace, cpus: Double? = nil, gateways: Int = 0,
-        log: @escaping Log = { _ in }
+        allowFaults: Bool = false, program: String? = nil, log: @escaping Log = { _ in }
     ) async throws -> Testbed {
         try await removeEarlier(in: workspace)
         let shape = scenario.cluster ?? Scenario.Cluster()
@@ -44,15 +48,17 @@ package struct Testbed: Sendable {
             }
         }
         let new = try NewCluster(
-            plan: plan, allowFaults: scenario.steps.contains(where: \.fault.kind.isInsideNode),
+            plan: plan, allowFaults: allowFaults || scenario.steps.contains(where: \.fault.kind.isInsideNode),
             participants: participants,
             banksAuthorise: scenario.load.mix == "clearing" && scenario.load.authorise != "never",
             gateways: scenario.gateways?.count ?? gateways)
         let (clients, sink) = AsyncStream.makeStream(of: SupervisorClient.self)
         let owner = Task {
             defer { sink.finish() }
-            try await Supervisor.run(workspace, creating: new, cpus: cpus, progress: log) { client in
+            let children = program.map { Supervisor.Program(path: $0) } ?? .own
+            try await Supervisor.run(workspace, creating: new, cpus: cpus, program: children, progress: log) { client in
                 try FileStore.replace(mark(workspace), with: try workspace.state().cluster)
+                if let program { try await format(workspace, with: program) }
                 sink.yield(client)
                 try await Task.sleep(for: .seconds(Int32.max))
             }
@@ -77,6 +83,18 @@ package struct Testbed: Sendable {
             guard Task.isShuttingDownGracefully else { throw error }
             await purge(workspace)
             throw LaunchError.interrupted
+        }
+    }
+
+    /// Another version may have another format on disk, so it prepares the disks itself.
+    private static func format(_ workspace: Workspace, with program: String) async throws {
+        for node in try workspace.topology().nodes.map(\.id) {
+            unlink("\(workspace.dataDirectory(node))/identity")
+            let result = try await Subprocess.run(
+                .path(FilePath(program)), arguments: ["node", "--config", workspace.nodeFile(node), "--format"],
+                output: .discarded, error: .string(limit: 4_096))
+            if result.terminationStatus.isSuccess { continue }
+            throw LaunchError.failed("\(program) cannot format node \(node): \(result.standardError)")
         }
     }
 
