@@ -90,8 +90,9 @@ package struct Testbed: Sendable {
     private static func format(_ workspace: Workspace, with program: String) async throws {
         for node in try workspace.topology().nodes.map(\.id) {
             unlink("\(workspace.dataDirectory(node))/identity")
+            let arguments = ["node", "--config", workspace.nodeFile(node), "--format", "--incarnation", "1"]
             let result = try await Subprocess.run(
-                .path(FilePath(program)), arguments: ["node", "--config", workspace.nodeFile(node), "--format"],
+                .path(FilePath(program)), arguments: Arguments(arguments),
                 output: .discarded, error: .string(limit: 4_096))
             if result.terminationStatus.isSuccess { continue }
             throw LaunchError.failed("\(program) cannot format node \(node): \(result.standardError)")
