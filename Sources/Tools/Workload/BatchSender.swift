@@ -42,8 +42,7 @@ package final class BatchSender: ClientDriverOwner {
         record: @escaping @Sendable (Int) -> Instruction
     ) async throws -> Counts {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
-        let finished = loop.makePromise(of: Counts.self)
-        let sender = try await loop.submit {
+        let (sender, finished) = try await loop.submit { () -> (NIOLoopBound<BatchSender>, EventLoopFuture<Counts>) in
             var configuration = ClientConfiguration()
             configuration.maximumPending = batchesInFlight * topology.shardCount + 1
             configuration.retriesLogged = false
@@ -52,17 +51,15 @@ package final class BatchSender: ClientDriverOwner {
             let sender = BatchSender(numbers, batch: batch, record: record)
             sender.driver = try ClientDriver(
                 loop: loop, topology: topology, identities: [identity], configuration: configuration, owner: sender)
+            let finished = loop.makePromise(of: Counts.self)
             sender.finished = finished
             sender.driver.start()
-            return NIOLoopBound(sender, eventLoop: loop)
-        }.flatMapErrorThrowing {
-            finished.fail($0)
-            throw $0
+            return (NIOLoopBound(sender, eventLoop: loop), finished.futureResult)
         }.get()
         // The driver refers to its owner only weakly.
-        finished.futureResult.whenComplete { _ in sender.value.driver.close() }
+        finished.whenComplete { _ in loop.execute { sender.value.driver.close() } }
         return try await withTaskCancellationHandler {
-            try await finished.futureResult.get()
+            try await finished.get()
         } onCancel: {
             loop.execute { sender.value.finish() }
         }

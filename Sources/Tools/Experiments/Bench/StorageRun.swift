@@ -193,7 +193,8 @@ actor StorageRun {
         let counts = try await repeats.value
         try Task.checkCancellation()
         note("20,000 TPS beside repeats of old ids: p99, ms", beside.p99Ms)
-        note("20,000 TPS beside repeats of old ids: not accepted", Double(beside.sent - beside.accepted))
+        let failed = beside.notSent + beside.rejectedCount + beside.refusedCount + beside.unknown
+        note("20,000 TPS beside repeats of old ids: not accepted", Double(failed))
         note("repeats a second", Double(counts.ended) / (1 + seconds))
         check(counts.decided == 0, "old ids were decided again")
     }
