@@ -19,6 +19,9 @@ package final class EngineCluster {
         package var heldOperations: [DiskOperation] = []
         /// Sets `holdsDisk` in front of the operation for which this is true.
         package var stopsDisk: (DiskOperation.Kind) -> Bool = { _ in false }
+        /// The operations for which this is true wait for `performDelayed`. Later ones pass them.
+        package var delaysDisk: (DiskOperation.Kind) -> Bool = { _ in false }
+        fileprivate var delayedOperations: [DiskOperation] = []
         package var log: [EngineEvent] = []
         package var fatal: EngineFailure?
         /// How far this node's wall clock is ahead of the true time.
@@ -99,7 +102,7 @@ package final class EngineCluster {
         machine.engine = nil
         if power { machine.disk.losePower() }
         watch(.ended(machine, powerLost: power), now)
-        machine.heldOperations = []
+        (machine.heldOperations, machine.delayedOperations) = ([], [])
         for (other, _) in machine.links { unlink(node, other) }
         for client in machine.clients.values { client.connection = nil }
         machine.clients = [:]
@@ -190,7 +193,13 @@ package final class EngineCluster {
             machine.fatal = fatal
             return kill(machine.node)
         }
-        machine.heldOperations += effects.disk
+        for operation in effects.disk {
+            if machine.delaysDisk(operation.kind) {
+                machine.delayedOperations.append(operation)
+            } else {
+                machine.heldOperations.append(operation)
+            }
+        }
         if !machine.holdsDisk { releaseDisk(machine) }
         for id in effects.dirty { deliver(engine.takeOutput(id), from: id, of: machine) }
         for id in effects.close + effects.abort {
@@ -201,6 +210,12 @@ package final class EngineCluster {
                 engine.closed(id, now: now)
             }
         }
+    }
+
+    package func performDelayed(_ machine: Machine) {
+        machine.heldOperations += machine.delayedOperations
+        machine.delayedOperations = []
+        releaseDisk(machine)
     }
 
     /// Performs what the disk held back so far.

@@ -184,6 +184,13 @@ package final class MemoryDisk {
         return nil
     }
 
+    /// Takes a file from another disk, durably.
+    package func put(_ name: FileName, from other: MemoryDisk) {
+        files[name] = File()
+        durableFiles[name] = files[name]
+        edit(name) { $0 = other.bytes(name) }
+    }
+
     /// Removes a file durably.
     package func delete(_ name: FileName) {
         files[name] = nil

@@ -16,7 +16,6 @@ struct CheckpointDamageTests {
         let dead = try SnapshotTests.follower(cluster)
         cluster.kill(dead)
         var kept = try SnapshotTests.expired(scenario, without: dead)
-        // The newest one has to hold a part of the index that the one before does not.
         kept += try scenario.pay(1201...1280)
         for machine in cluster.running {
             machine.disk.flip(try #require(machine.disk.names.last(where: Self.isCheckpoint)), at: position)
@@ -27,7 +26,7 @@ struct CheckpointDamageTests {
 
     private func finds(_ machine: EngineCluster.Machine) -> Bool { machine.has(.checkpointDamaged) }
 
-    @Test("is not continued by the next one: the node starts, and its snapshots are taken", arguments: [4_100, -1])
+    @Test("is replaced by the next one: the node starts, and its snapshots are taken", arguments: [4_100, -1])
     func nextCheckpoint(position: Int) throws {
         let (scenario, dead, kept) = try damaged(at: position)
         let cluster = scenario.cluster

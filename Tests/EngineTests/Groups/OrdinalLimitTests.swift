@@ -20,13 +20,22 @@ struct OrdinalLimitTests {
         withUnsafeBytes(of: value.littleEndian) { bytes.replaceSubrange(offset..<offset + $0.count, with: $0) }
     }
 
-    /// Changes the next ordinal in a checkpoint's state, and the checksums over it (docs/reference/log.md,
-    /// docs/reference/entries.md).
+    /// Changes the next ordinal and the horizon in a checkpoint, empties its memtable, and mends the checksums
+    /// (docs/reference/log.md, docs/reference/entries.md).
     private func setNextOrdinal(_ ordinal: UInt64, _ bytes: inout [UInt8]) {
+        func number(at offset: Int) -> Int { bytes.withUnsafeBytes { $0.load(fromByteOffset: offset, as: Int.self) } }
+        let sizes = [Limits.runRecords, Limits.ceilings].map { UInt32($0) }.withUnsafeBytes { Array($0) }
+        let (horizon, memtable) = (bytes.firstRange(of: sizes)!.lowerBound - 16, number(at: 88))
+        let from = ordinal - ordinal % UInt64(Limits.runRecords)
         put(ordinal, &bytes, at: 4_096 + 48)
-        let length = (0..<8).reduce(0) { $0 | Int(bytes[72 + $1]) << (8 * $1) }
-        let state = bytes[4_096..<4_096 + length].withUnsafeBytes { crc32c($0) }
-        put(state, &bytes, at: 80)
+        put(from, &bytes, at: horizon)
+        // The head of the memtable begins with the same two fields: ordinal and digest.
+        bytes[memtable...] = bytes[horizon..<horizon + 16] + repeatElement(0, count: 16)
+        put(32, &bytes, at: 96)
+        for section in [64, 88] {
+            let content = bytes[number(at: section)...].prefix(number(at: section + 8))
+            put(content.withUnsafeBytes { crc32c($0) }, &bytes, at: section + 16)
+        }
         let header = bytes[0..<4_092].withUnsafeBytes { crc32c($0) }
         put(header, &bytes, at: 4_092)
     }

@@ -12,6 +12,7 @@ struct SnapshotTests {
         configuration.logOptions.batchBytes = 64 << 10
         configuration.ledgerOptions.checkpointIntervalBytes = 16 << 10
         configuration.ledgerOptions.retainedClosedDays = 0
+        configuration.ledgerOptions.ceilings = 16
         configuration.checkpointLagSegments = 1
         configuration.snapshotChunkBytes = 700
     }

@@ -66,12 +66,12 @@ extension ShardLedger {
     package func lookup(_ id: TransactionID, isBlind: Bool = false, in runs: RunFinder) -> IndexHit? {
         guard let day = keptDay(id.day) else { return nil }
         let key = fingerprint.key(id)
-        if isBlind { _ = slot(key, of: day, in: runs) }
         var found = index.find(key)
         #if SUANPAN_MUTATIONS
             if Mutation.active == .closedDayDropsUnsealedSlots, !openDays.contains(id.day) { found = nil }
         #endif
-        guard let slot = found ?? slot(key, of: day, in: runs), let outcome = slot.outcome else { return nil }
+        let older = found == nil || isBlind ? slot(key, of: day, in: runs) : nil
+        guard let slot = found ?? older, let outcome = slot.outcome else { return nil }
         return IndexHit(ordinal: slot.ordinal, outcome: outcome)
     }
 
