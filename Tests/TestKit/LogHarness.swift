@@ -113,11 +113,11 @@ package final class LogHarness {
     /// Writes a checkpoint. `term` is by default the one of the log's entry there.
     package func checkpoint(
         _ shard: ShardID, index: LogIndex, term: Term? = nil, _ content: CheckpointContent,
-        membership: Membership = LogHarness.membership, isFull: Bool = false
+        membership: Membership = LogHarness.membership
     ) {
         log.writeCheckpoint(
             shard: shard, index: index, term: term ?? log.term(of: shard, at: index)!, membership: membership,
-            content: content, isFull: isFull, ops: &ops)
+            content: content, ops: &ops)
         settle()
     }
 
