@@ -37,7 +37,7 @@ extension AuditedCluster {
         let id = ShardID(UInt16(shard))
         nodes[at].checkpoint(
             id, index: indexes[shard], term: term,
-            shard == 0 ? directoryLedger.encodeCheckpoint() : ledger(shard).encodeWhole(), membership: membership)
+            shard == 0 ? directoryLedger.encodeCheckpoint() : ledger(shard).encodeCheckpoint(), membership: membership)
         nodes[at].log.appendLogStart(shard: id, index: indexes[shard], term: term, membership: membership)
     }
 

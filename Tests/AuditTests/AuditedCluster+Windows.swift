@@ -84,8 +84,8 @@ extension AuditedCluster {
     // MARK: - Replay
 
     /// Gives a replay the logs of the first node. The caller must keep the entries as long as the replay.
-    func replayed() throws -> (replay: LiveReplay, logs: [[RaftEntry]]) {
-        let replay = LiveReplay(topology: topology)
+    func replayed(idSpan: UInt64? = nil) throws -> (replay: LiveReplay, logs: [[RaftEntry]]) {
+        let replay = LiveReplay(topology: topology, idSpan: idSpan)
         var logs: [[RaftEntry]] = []
         for (shard, last) in indexes.enumerated() {
             let id = ShardID(UInt16(shard))

@@ -33,12 +33,20 @@ final class AuditedCluster {
     /// Entries of a shard that do not reach a node yet: a follower that lags.
     var isHeldBack: (_ node: Int, _ shard: Int) -> Bool = { _, _ in false }
     private var backlog: [[[RaftEntry]]]
-    let day: BusinessDay
+    var day: BusinessDay
     private(set) var wall: WallTime
     private var decisions: [Decision] = []
     var accepted = 0
     /// For the headers of the clearing shards' next entries, in microseconds.
     var timeShift: Int64 = 0
+    /// Memtables are small, so that the horizon rises in every test.
+    static let runRecords = 32
+    /// Lets a test play a leader that writes wrong facts.
+    var editFacts: (inout [Fact]) -> Void = { _ in }
+    /// The memtables that have left the ledgers, by shard.
+    var released: [Int: [Memtable]] = [:]
+    /// The run files of each node, by name.
+    var runs: [Int: [String: [UInt8]]] = [:]
 
     /// - Parameter rounds: that the cluster has worked already; `nil`: it has no participants yet.
     init(
@@ -75,9 +83,11 @@ final class AuditedCluster {
     }
 
     private static func newLedger(_ shard: ShardID, _ topology: ClusterTopology) -> ShardLedger {
-        ShardLedger(
+        var options = LedgerOptions()
+        (options.runRecords, options.ceilings) = (runRecords, 64)
+        return ShardLedger(
             shard: shard, cluster: topology.cluster, slots: topology.slots, shardCount: topology.shardCount,
-            calendar: topology.calendar)
+            calendar: topology.calendar, options: options)
     }
 
     var shardCount: Int { ledgers.count }
@@ -161,7 +171,9 @@ final class AuditedCluster {
         var builder = EntryBuilder()
         fill(&builder)
         if !deaf.contains(shard) { sequences[shard - 1].windows.raise(to: directoryLedger.windows) }
-        let slab = sequences[shard - 1].seal(&builder, wall: wall, flush: flush, timeShift: timeShift).adding(section)
+        sequences[shard - 1].horizon = ledger(shard).memtables.last!.from
+        let sealed = sequences[shard - 1].seal(&builder, wall: wall, flush: flush, timeShift: timeShift)
+        let slab = addingFacts(to: sealed.adding(section), of: shard)
         append(.data, slab, shard: shard, to: chosen)
         ledgers[shard - 1].apply(slab, index: indexes[shard], term: term, decisions: &decisions)
         return decisions
@@ -336,8 +348,9 @@ final class AuditedCluster {
         var files: Set<String> = []
         for (at, node) in nodes.enumerated() {
             mkdir(path(of: at), 0o700)
-            for name in node.disk.names {
-                let (path, bytes) = ("\(path(of: at))/\(name)", node.disk.bytes(name))
+            let logs = node.disk.names.map { ("\($0)", node.disk.bytes($0)) }
+            for (name, bytes) in logs + runs[at, default: [:]].map({ ($0.key, $0.value) }) {
+                let path = "\(path(of: at))/\(name)"
                 let file = open(path, O_WRONLY | O_CREAT, 0o600)
                 precondition(pwrite(file, bytes, bytes.count, 0) == bytes.count && ftruncate(file, bytes.count) == 0)
                 close(file)
@@ -351,7 +364,7 @@ final class AuditedCluster {
     /// - Parameter notifications: what subscribers have heard, as lines of a journal.
     func audit(
         journal withJournal: Bool = true, notifications: [String]? = nil, without missing: [Int] = [],
-        progress: @escaping @Sendable (String) -> Void = { _ in }
+        scope: AuditScope = AuditScope(), progress: @escaping @Sendable (String, Double) -> Void = { _, _ in }
     ) -> AuditReport {
         settle()
         save()
@@ -366,7 +379,7 @@ final class AuditedCluster {
         for at in nodes.indices where !missing.contains(at) { directories[nodes[at].log.me.node] = path(of: at) }
         return Auditor.run(
             topology: topology, directories: directories, journal: withJournal ? write(journal, "journal") : nil,
-            notifications: notifications.map { write($0, "heard") }, progress: progress)
+            notifications: notifications.map { write($0, "heard") }, scope: scope, progress: progress)
     }
 
     /// Audits, and expects this verdict.

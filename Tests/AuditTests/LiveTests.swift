@@ -17,7 +17,7 @@ struct LiveTests {
         // Each shard has another follower that lags, so that majorities are seen at different moments.
         cluster.isHeldBack = { node, shard in shard > 0 && (node + shard + Int(seed)) % 3 == 0 }
         // Between the readings of two nodes the cluster decides and credits on.
-        let report = cluster.audit { text in
+        let report = cluster.audit { text, _ in
             guard text.hasPrefix("node") else { return }
             for _ in 0..<7 { box.cluster.round() }
             box.cluster.save()

@@ -52,8 +52,13 @@ package final class LiveReplay {
     private var entries: [EntriesInMemory] = []
     private var models: [ShardModel] = []
 
-    /// - Parameter fingerprintMask: the bits of fingerprints that the ledgers keep. Tests use it to force collisions.
-    package init(topology: ClusterTopology, fingerprintMask: UInt64 = .max, limits: ProductLimits = ProductLimits()) {
+    /// - Parameters:
+    ///   - fingerprintMask: the bits of fingerprints that the ledgers keep. Tests use it to force collisions.
+    ///   - idSpan: the ordinals that one table of ids covers, if a test needs fewer than 2³¹.
+    package init(
+        topology: ClusterTopology, fingerprintMask: UInt64 = .max, limits: ProductLimits = ProductLimits(),
+        idSpan: UInt64? = nil
+    ) {
         streams = StreamBook(shardCount: topology.shardCount)
         directory = DirectoryModel(topology: topology, findings: findings)
         for shard in 1..<max(topology.shardCount, 0) + 1 {
@@ -63,6 +68,7 @@ package final class LiveReplay {
                 findings: findings, limits: limits)
             if fingerprintMask != .max { model.collisions = MaskedFingerprints(mask: fingerprintMask) }
             model.outcomes.mask = fingerprintMask
+            model.outcomes.tableSpan = idSpan ?? IDTable.span
             entries.append(source)
             models.append(model)
         }
