@@ -13,7 +13,9 @@ extension AuditedCluster {
     func facts(for records: UnsafeRawBufferPointer, of shard: Int, horizon: Ordinal) -> [Fact] {
         ledger(shard).facts(for: records, horizon: horizon) { kind, key, _ in
             let words = words(kind, of: released[shard, default: []])
-            let found = stride(from: 0, to: words.count, by: kind.words).last { words[$0] == key.fingerprint }
+            let found = stride(from: 0, to: words.count, by: kind.words).reversed().first {
+                words[$0] == key.fingerprint
+            }
             return found.map {
                 kind == .ids
                     ? IndexItem(word: words[$0 + 1])

@@ -167,7 +167,7 @@ struct HistoryTests {
         let fork = Fork(seed: seed)
         fork.goOn()
         let box = Box(fork)
-        let report = fork.new.audit { text in
+        let report = fork.new.audit { text, _ in
             guard text.hasPrefix("node") else { return }
             for _ in 0..<7 { box.fork.new.round(to: box.fork.others) }
             box.fork.new.hint(box.fork.others)
