@@ -83,7 +83,7 @@ extension AuditedCluster {
             words: words(kind, of: memtables))
         edit(&content)
         let encoder = RunEncoder(
-            name, startDigest: content.startDigest, capacity: content.words.count / kind.words, filterBits: 20,
+            name, startDigest: content.startDigest, capacity: content.words.count / kind.words,
             cluster: topology.cluster)
         if kind == .ids { encoder.add(outcomes: content.outcomes, isLast: true) }
         encoder.add(items: content.words)

@@ -4,9 +4,10 @@ import Ledger
 import Testing
 
 /// Audits of one day, and of one shard.
-struct ScopeTests {
+final class ScopeTests {
     private let cluster = AuditedCluster(seed: 42, rounds: 4)
     private let first: BusinessDay
+    private var openings = [[LogIndex]](repeating: [], count: 4)
 
     init() { first = cluster.day }
 
@@ -17,6 +18,10 @@ struct ScopeTests {
             cluster.writeRuns(shard)
             cluster.checkpointEverywhere(shard)
             cluster.commit(shard) { _ = $0.add(Marker.openDay(new)) }
+            for node in cluster.nodes {
+                node.log.keepCheckpoints(of: ShardID(UInt16(shard)), before: openings[shard] + [cluster.indexes[shard]])
+            }
+            openings[shard].append(cluster.indexes[shard])
         }
         cluster.round()
         for shard in 1...cluster.shardCount { cluster.commit(shard) { _ = $0.add(Marker.closeDay(old)) } }

@@ -3,11 +3,11 @@ import Ledger
 import Wire
 
 /// Turns outcomes and items into the blocks of a run. It keeps only the filter and the blocks that nobody has taken.
-final class RunEncoder {
+package final class RunEncoder {
     private(set) var header: RunHeader
     let filter: RunFilter
     /// Blocks that are complete, with the number of the first one. The caller writes and removes them.
-    var output: [(block: Int, bytes: Slab)] = []
+    package var output: [(block: Int, bytes: Slab)] = []
     /// Number of slots with the same key as the slot before.
     private(set) var repeatedKeys = 0
 
@@ -33,10 +33,16 @@ final class RunEncoder {
         page.initialize(repeating: 0, count: RunBlocks.size / 8)
     }
 
+    /// For tests that write runs of their own.
+    package convenience init(_ name: RunName, startDigest: UInt64, capacity: Int, cluster: ClusterID) {
+        let disk = RunDisk(cluster: cluster)
+        self.init(name, startDigest: startDigest, capacity: capacity, filterBits: Limits.filterBits, disk: disk)
+    }
+
     deinit { page.deallocate() }
 
     /// Adds the codes of the next ordinals. All of them come before the first item.
-    func add(outcomes codes: [UInt8], isLast: Bool) {
+    package func add(outcomes codes: [UInt8], isLast: Bool) {
         outcomes += codes
         var rest = outcomes[...]
         while rest.count >= RunBlocks.contentBytes || isLast && !rest.isEmpty {
@@ -53,7 +59,7 @@ final class RunEncoder {
     }
 
     /// Adds items in any order. Their fingerprints are above those of all earlier calls.
-    func add(items unsorted: [UInt64]) {
+    package func add(items unsorted: [UInt64]) {
         let kind = header.name.kind
         let (words, tagMask, perPage) = (kind.words, kind.tagMask, kind.itemsPerPage)
         let (header, reader, page) = (header, filter.reader, page)
@@ -93,7 +99,7 @@ final class RunEncoder {
         flush(before: pageNumber)
     }
 
-    func finish() {
+    package func finish() {
         while pageCount > 0 || pageNumber < header.firstPage + header.homePages {
             completeBlock(pageNumber, count: pageCount)
             (pageNumber, pageCount) = (pageNumber + 1, 0)
