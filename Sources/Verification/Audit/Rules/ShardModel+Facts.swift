@@ -73,7 +73,7 @@ extension ShardModel {
         return true
     }
 
-    /// The record with this ordinal is decided by this slot. A ledger needs a fact if it is final and below the horizon.
+    /// This slot decides a record. A ledger needs a fact if the slot is final and below the horizon.
     @inline(__always)
     func use(_ slot: (ordinal: UInt64, outcome: UInt8), as kind: FactBytes.Kind, _ id: IDWords, at ordinal: UInt64) {
         if slot.ordinal < horizon, slot.outcome != Outcome.reserved.rawValue { requireFact(kind, id, at: ordinal) }
