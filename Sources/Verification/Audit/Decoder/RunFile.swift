@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// The name of a run file (docs/reference/log.md, "Runs").
+/// The name of a run file (docs/reference/log.md, "Run").
 struct RunName {
     static let blockBytes = 4_096
     private static let contentBytes = blockBytes - 16
