@@ -11,7 +11,7 @@ package final class LogHarness {
     package static let membership = Membership(
         voters: (1...3).map { ReplicaID(node: NodeID($0), incarnation: Incarnation(1)) })
 
-    package let disk = MemoryDisk()
+    package private(set) var disk = MemoryDisk()
     package var log: NodeLog
     package var random: SeededRandom
     package var events: [LogEvent] = []
@@ -30,8 +30,17 @@ package final class LogHarness {
         options.freeSpaceIntervalBytes = 128 << 10
         options.recentTables = 1
         options.loadedTables = 1
+        options.searchedRows = 16
         random = SeededRandom(seed: seed)
         log = NodeLog(cluster: cluster, me: me, shards: shards, options: options)
+    }
+
+    /// A log on a copy of the disk. It has not recovered yet.
+    package func copy() -> LogHarness {
+        let copy = LogHarness(
+            segmentBytes: log.options.segmentBytes, cluster: log.cluster, me: log.me, shards: log.shards)
+        copy.disk = disk.copy()
+        return copy
     }
 
     package var isIdle: Bool { ops.isEmpty && lanes[0].isEmpty && lanes[1].isEmpty }

@@ -60,6 +60,13 @@ package struct SegmentAnatomy {
 extension MemoryDisk {
     package func anatomy(_ segment: UInt64 = 1) -> SegmentAnatomy { SegmentAnatomy(bytes(.segment(segment))) }
 
+    /// Where the table of a sealed segment is, according to its footer.
+    package func table(_ segment: UInt64) -> Range<Int> {
+        let bytes = bytes(.segment(segment))
+        let footer = bytes.count - 64
+        return footer - 64 * (0..<4).reduce(0) { $0 | Int(bytes[footer + 12 + $1]) << (8 * $1) }..<footer
+    }
+
     /// Ascending.
     package var segmentNumbers: [UInt64] {
         names.compactMap { if case .segment(let number) = $0 { number } else { nil } }.sorted()

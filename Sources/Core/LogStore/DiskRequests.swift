@@ -20,8 +20,8 @@ struct DiskRequests {
         case spareFilled(through: Int)
         case freeSpace
         case readPart(job: UInt64, part: Int)
-        case tableFooter(segment: UInt64)
-        case tableBody(segment: UInt64, checksum: UInt32)
+        case table(segment: UInt64)
+        case tableWindow(search: UInt64)
         case checkpointStep(ShardID)
         case checkpointWritten(ShardID)
         case checkpointNamed(ShardID)

@@ -28,8 +28,8 @@ extension NodeLog {
         case .spareFilled(let through): spareStepped(spare.wasFilled(through: through, result, &disk), &events)
         case .freeSpace: freeSpaceMeasured(result, &events)
         case .readPart(let job, let part): readPart(job, part, result, &events)
-        case .tableFooter(let segment): tableFooter(segment, result, &events)
-        case .tableBody(let segment, let checksum): tableBody(segment, checksum, result, &events)
+        case .table(let segment): tableRead(segment, result, &events)
+        case .tableWindow(let search): windowRead(search, result, &events)
         case .checkpointStep(let shard): logs[slot(shard)].checkpoints.stepped(result)
         case .checkpointWritten(let shard): logs[slot(shard)].checkpoints.written(result, &disk, &events)
         case .checkpointNamed(let shard):

@@ -9,10 +9,10 @@ import Raft
 ///  directory   identity   segment-0000000001.log … segment-0000000042.log (active)   segment.spare
 ///              checkpoint-00003-00000000000000081920.state …
 ///
-///  segment     0      4 KiB                                                              size
-///              ┌──────┬─────────┬─────────┬──── ─ ─ ────┬─────────┬ ─ ─ unused ─ ─┬───────┬──────┐
-///              │header│ batch   │ batch   │             │ batch   │               │ table │footer│  only when sealed
-///              └──────┴─────────┴─────────┴──── ─ ─ ────┴─────────┴ ─ ─ ─ ─ ─ ─ ─ ┴───────┴──────┘
+///  segment     0      4 KiB                                                                size
+///              ┌──────┬─────────┬─────────┬──── ─ ─ ────┬─────────┬ unused ─┬───────┬───────┬──────┐
+///              │header│ batch   │ batch   │             │ batch   │         │summary│ table │footer│  once sealed
+///              └──────┴─────────┴─────────┴──── ─ ─ ────┴─────────┴ ─ ─ ─ ─ ┴───────┴───────┴──────┘
 ///
 ///  batch       ┌────────────┬────────┬────────┬─ ─┬────────┬─ zeros ─┬───────────┬───────────┬─ ─┐
 ///  (begins at  │batch header│record 1│record 2│   │record n│         │ payload 1 │ payload 2 │   │
@@ -40,6 +40,8 @@ package struct NodeLog {
         /// read.
         package var recentTables = 4
         package var loadedTables = 8
+        /// How many rows of a table on disk the search for a payment reads at a time.
+        package var searchedRows = 512
         package init() {}
     }
 
@@ -80,7 +82,7 @@ package struct NodeLog {
         slots = ShardSlots(shards)
         spare = SpareSegment(size: options.segmentBytes)
         space = DiskSpace(options)
-        segments = SegmentCatalog(cluster: cluster, slots: slots, options: options)
+        segments = SegmentCatalog(slots: slots, options: options)
         logs = shards.map { ShardLog(ShardReplay($0, cluster: cluster)) }
     }
 
@@ -131,7 +133,7 @@ package struct NodeLog {
 
     /// The entries from `from` up to the log's start that no segment of this node contains, in ascending order. A
     /// snapshot skipped these entries, or they were damaged. They are committed, so `appendRepair` can take them from a
-    /// peer. O(extents).
+    /// peer.
     package func missing(of shard: ShardID, from: LogIndex) -> [IndexRange] {
         let slot = slot(shard)
         return logs[slot].index.gaps(after: from.previous, through: logs[slot].written.start.index)

@@ -63,8 +63,8 @@ import Wire
         }
         harness.recover()
         let sealed = harness.disk.segmentNumbers.count - 1
-        // Header, footer and table of each.
-        #expect(read < sealed * (4_096 + 64 + 64 * 64))
+        // The header, and the last two blocks.
+        #expect(read <= sealed * 3 * 4_096)
     }
 
     @Test func aFlippedPayloadShowsWhenItIsRead() throws {
@@ -131,7 +131,8 @@ import Wire
         harness.recover()
         harness.events = []
         let error = DiskError(code: code, message: "refused")
-        harness.disk.fault = { if case .read(.segment(2), offset: _, count: 64) = $0 { error } else { nil } }
+        let table = UInt64(harness.disk.table(2).lowerBound)
+        harness.disk.fault = { if case .read(.segment(2), table, _) = $0 { error } else { nil } }
         harness.log.read(
             shard: one, from: index, maxBytes: 5_000, token: 77, ops: &harness.ops, events: &harness.events)
         harness.settle()

@@ -177,15 +177,20 @@ extension NodeLog {
             return take(ordinals, of: entry.index, entry.payload, for: read, &events)
         }
         for extent in logs[slot].index.candidates(ordinal) {
-            guard let table = segments.use(extent.segment) else { return wait(read, for: extent.segment) }
-            guard let ref = table.find(slot: slot, ordinal: ordinal, in: extent) else { continue }
+            var found = read.searched?.segment == extent.segment ? read.searched?.ref : nil
+            if let table = segments.use(extent.segment) {
+                found = table.find(slot: slot, ordinal: ordinal, in: extent)
+            } else if found == nil {
+                return search(ordinal, in: extent, for: read)
+            }
+            guard let ref = found, extent.contains(ref.index) else { continue }
             let address = LogAddress(segment: extent.segment, offset: Int(ref.offset))
             if let payload = checked.find(address) { return take(ordinals, of: ref.index, payload, for: read, &events) }
             let offset = EntryHeader.recordOffset(Int(ordinal.rawValue - ref.firstOrdinal))
             let record = offset..<offset + Instruction.size
             guard record.upperBound <= ref.length else { break }
             let next = ordinals.dropFirst().first?.rawValue ?? .max
-            let isWhole = verify || ref.length <= Self.mergeGap || next < ref.firstOrdinal + UInt64(ref.recordCount)
+            let isWhole = verify || ref.length <= Self.mergeGap || next < ref.endOrdinal
             if isWhole, !reads.wait(read, for: address) { return }
             let ranges = isWhole ? [0..<Int(ref.length)] : [0..<EntryHeader.size, record]
             let parts = ranges.map {

@@ -1,24 +1,66 @@
-/// Reads that wait for the table of an older segment.
+import ClearingModel
+import Wire
+
+/// Reads that wait for the table of an older segment, or for a search in it.
 extension NodeLog {
     /// Keeps a read until the segment's table is in memory. The first waiting read starts the loading of the table.
     mutating func wait(_ read: ReadRequest, for segment: UInt64) {
-        if reads.wait(read, for: LogAddress(segment: segment, offset: 0)) { segments.readFooter(of: segment, &disk) }
+        if reads.wait(read, for: LogAddress(segment: segment, offset: 0)) {
+            readRows(of: segment, .table(segment: segment))
+        }
     }
 
-    mutating func tableFooter(_ segment: UInt64, _ result: DiskCompletion.Result, _ events: inout [LogEvent]) {
-        if !segments.readTable(of: segment, result, &disk) { tableLost(segment, result, &events) }
+    private mutating func readRows(_ rows: Range<Int>? = nil, of segment: UInt64, _ waiter: DiskRequests.Waiter) {
+        guard let info = segments.info(of: segment), let footer = info.footer else {
+            preconditionFailure("an extent in a segment without a table")
+        }
+        let rows = rows ?? 0..<footer.recordCount
+        let offset = footer.tableOffset(size: info.size) + rows.lowerBound * RecordHeader.size
+        disk.emit(
+            .read(.segment(segment), offset: UInt64(offset), count: rows.count * RecordHeader.size), .read, waiter)
     }
 
-    mutating func tableBody(
-        _ segment: UInt64, _ checksum: UInt32, _ result: DiskCompletion.Result, _ events: inout [LogEvent]
-    ) {
-        guard segments.keepTable(of: segment, result, checksum: checksum) else {
+    mutating func tableRead(_ segment: UInt64, _ result: DiskCompletion.Result, _ events: inout [LogEvent]) {
+        // If the segment has expired meanwhile, the reads look again for what is left.
+        guard segments.keepTable(of: segment, result) || segments.info(of: segment) == nil else {
             return tableLost(segment, result, &events)
         }
         for read in reads.stopWaiting(for: LogAddress(segment: segment, offset: 0)) { start(read, &events) }
     }
 
-    /// Handles a table that cannot be read now, although it was undamaged at the start.
+    /// Looks for a payment in a table that is not in memory. Then starts the read again.
+    mutating func search(_ ordinal: Ordinal, in extent: Extent, for read: ReadRequest) {
+        guard read.searched == nil, let info = segments.info(of: extent.segment), info.isPlain,
+            let rows = info.footer?.recordCount, rows > options.searchedRows
+        else { return wait(read, for: extent.segment) }
+        let ordinals = (extent.firstOrdinal, logs[slot(read.shard)].index.floor(after: extent.last))
+        let search = TableSearch(
+            segment: extent.segment, ordinal: ordinal.rawValue, rows: 0..<rows, ordinals: ordinals,
+            windowRows: options.searchedRows)
+        readWindow(of: search, for: read)
+    }
+
+    private mutating func readWindow(of search: TableSearch, for read: ReadRequest) {
+        reads.searches[disk.nextID] = (read, search)
+        readRows(search.window, of: search.segment, .tableWindow(search: disk.nextID))
+    }
+
+    mutating func windowRead(_ id: UInt64, _ result: DiskCompletion.Result, _ events: inout [LogEvent]) {
+        guard var (read, search) = reads.searches.removeValue(forKey: id) else { return }
+        read.searched = (search.segment, nil)
+        if case .bytes(let slab) = result, let records = SegmentTable.records(in: slab.bytes),
+            segments.info(of: search.segment) != nil
+        {
+            switch search.take(records, of: read.shard) {
+            case .found(let ref): read.searched?.ref = ref
+            case .continues: return readWindow(of: search, for: read)
+            case .failed: break
+            }
+        }
+        start(read, &events)
+    }
+
+    /// Handles a table that cannot be read.
     ///
     /// If the table is damaged or the device cannot read a sector, all entries of the segment become holes. The replica
     /// fetches them from a peer, and the next start scans the segment instead. If the disk refuses the read for another
@@ -29,16 +71,26 @@ extension NodeLog {
         for read in reads.stopWaiting(for: LogAddress(segment: segment, offset: 0)) {
             events.append(.readFailed(token: read.token, failure))
         }
-        if case .disk = failure { return }
-        let size = segments.size(of: segment) ?? 0
+        guard failure == .damaged, let info = segments.info(of: segment) else { return }
+        dropSummary(of: info)
         for slot in shards.indices {
             for extent in logs[slot].index.extents where extent.segment == segment {
                 logs[slot].lose(IndexRange(from: extent.first, through: extent.last))
                 events.append(
                     .damaged(
                         shards[slot], from: extent.first, through: extent.last, file: .segment(segment),
-                        offset: size - TableFooter.size))
+                        offset: info.size - TableFooter.size))
             }
         }
+    }
+
+    /// A start that finds a summary does not look at the table. Without the summary it notices the damage.
+    private mutating func dropSummary(of info: SegmentInfo) {
+        guard let footer = info.footer else { return }
+        let offset = footer.tableOffset(size: info.size) - SegmentSummary.trailerBytes
+        guard offset >= footer.end else { return }
+        let zeros = Slab([UInt8](repeating: 0, count: SegmentSummary.trailerBytes))
+        disk.emit(.write(.segment(info.number), offset: UInt64(offset), [zeros]), .background, .ignore)
+        disk.emit(.sync(.segment(info.number)), .background, .ignore)
     }
 }

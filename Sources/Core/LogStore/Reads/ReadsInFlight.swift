@@ -14,6 +14,8 @@ struct ReadRequest {
     var shard: ShardID
     var content: Content
     var token: UInt64
+    /// Where a `TableSearch` has looked for the first payment, and the entry that it found. A read searches only once.
+    var searched: (segment: UInt64, ref: EntryRef?)?
 }
 
 /// A read that is in flight. Its parts complete one by one.
@@ -66,6 +68,8 @@ struct ReadJob {
 struct ReadsInFlight {
     private var jobs: [UInt64: ReadJob] = [:]
     private var nextJob: UInt64 = 1
+    /// The searches in tables, by the id of the operation that each waits for.
+    var searches: [UInt64: (read: ReadRequest, search: TableSearch)] = [:]
     /// The reads that wait for an entry, by its address, or for the table of a segment, by the segment's start.
     private var waiting: [LogAddress: [ReadRequest]] = [:]
 

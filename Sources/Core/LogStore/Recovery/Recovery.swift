@@ -38,6 +38,8 @@ final class Recovery {
     private var reader: SegmentReader?
     private var memberships: [(slot: Int, found: FoundMembership)] = []
     private var damages: [LogEvent] = []
+    private lazy var newestCheckpoints = Dictionary(
+        uniqueKeysWithValues: shards.map { ($0.shard, $0.checkpoints.infos.first?.index ?? .zero) })
 
     init(
         owner: NodeIdentity, shards: [ShardID], slots: ShardSlots, segments: SegmentCatalog, _ disk: inout DiskRequests
@@ -136,7 +138,7 @@ final class Recovery {
         step = .segment
         reader = SegmentReader(
             number, fileSize: size, following: segmentFiles.dropFirst().first?.number, lastBatch: lastBatch,
-            owner: owner, &disk)
+            owner: owner, checkpoints: newestCheckpoints, &disk)
     }
 
     private func takeSegment(_ content: SegmentReader.Content, _ disk: inout DiskRequests) {
@@ -147,31 +149,44 @@ final class Recovery {
         if let before = segments.infos.last, before.number + 1 != number {
             replay(.damage(offset: 0, shards: .all, hardShards: .all), segment: number)
         }
-        let isTableDamaged = reader.isTableDamaged
-        segments.open(number, size: reader.size, isSealed: !reader.isNewest, isTableDamaged: isTableDamaged)
-        if isTableDamaged {
+        let keepsTable = if case .summary = content { false } else { true }
+        segments.open(number, size: reader.size, keepsTable: keepsTable)
+        if reader.isTableDamaged {
             damages.append(
                 .damaged(
                     shards.first?.shard ?? .directory, from: LogIndex(1), through: .zero, file: .segment(number),
                     offset: reader.size - TableFooter.size))
         }
         switch content {
-        case .table(let records, let last):
+        case .summary(let summary, let footer):
+            for row in summary.rows {
+                guard let slot = slots[row.shard] else { continue }
+                segments.add(row, slot: slot, isReadable: !row.isUnreadable, last: row.lastOfStretch)
+                shards[slot].take(stretch: row, segment: number)
+            }
+            seal(footer)
+        case .table(let records, let footer):
             for record in records {
                 replay(.record(ScannedRecord(header: record, isWhole: !record.isUnreadable)), segment: number)
             }
-            lastBatch = last
-            highestGeneration = max(highestGeneration, last >> 40)
+            seal(footer)
         case .batches(let resolution, let generation):
             if reader.isNewest {
                 active = ActiveSegment(number: number, size: reader.size, resolution, shards: shards.map(\.shard))
             }
             for item in resolution.items { replay(item, segment: number) }
+            if !reader.isNewest { segments.seal(nil) }
             lastBatch = resolution.lastBatch
             // In a payment that was not written completely, a client may have forged a batch header of any generation.
             if !isGenerationKnown { highestGeneration = max(highestGeneration, generation) }
         }
         readSegment(&disk)
+    }
+
+    private func seal(_ footer: TableFooter) {
+        segments.seal(footer)
+        lastBatch = footer.lastBatch
+        highestGeneration = max(highestGeneration, footer.lastBatch >> 40)
     }
 
     private func replay(_ item: LogItem, segment: UInt64) {

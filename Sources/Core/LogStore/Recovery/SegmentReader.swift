@@ -1,17 +1,19 @@
 import ClearingModel
 import Wire
 
-/// Reads one segment: first its header, then its table. The newest segment has no table yet, and a table may be
-/// damaged. In both cases the reader scans the batches instead.
+/// Reads one segment: first its header, then its summary or its table. The newest segment has no table yet, and a table
+/// may be damaged. In both cases the reader scans the batches instead.
 ///
 /// ```
-/// header ─┬─▶ table ─┬─────────────────────────────────────────────────────────────▶ .table
-///         └──────────┴─▶ windows of batches ──▶ regions without a batch header ──▶ .batches
+/// header ─┬─▶ summary ─┬─────────────────────────────────────────────────────────────────▶ .summary
+///         │            └─▶ table ─┬──────────────────────────────────────────────────────▶ .table
+///         └───────────────────────┴─▶ windows of batches ──▶ regions without a header ──▶ .batches
 /// ```
 struct SegmentReader {
     enum Step {
         case segmentHeader
         case tableFooter
+        case summary
         case tableBody
         case nextBatch
         case scanning
@@ -20,9 +22,13 @@ struct SegmentReader {
 
     /// The content of the segment in log order.
     enum Content {
-        case table([RecordHeader], lastBatch: UInt64)
+        case summary(SegmentSummary, TableFooter)
+        case table([RecordHeader], TableFooter)
         case batches(Resolution, highestGeneration: UInt64)
     }
+
+    /// Most summaries are smaller, so one read is enough.
+    private static let summaryGuess = 16 << 10
 
     private(set) var step = Step.segmentHeader
     /// Whether the table is damaged. The reader then scans the batches. If the footer is damaged too, the first batch
@@ -37,7 +43,10 @@ struct SegmentReader {
     private let following: UInt64?
     /// The number of the last batch in the previous segment.
     private let lastBatch: UInt64
+    private let checkpoints: [ShardID: LogIndex]
     private var footer: TableFooter?
+    /// How many bytes before the table the reader has requested.
+    private var summaryBytes = 0
     /// Where the batches end, if this is known.
     private var limit: Int?
     private var scan: SegmentScan
@@ -49,13 +58,16 @@ struct SegmentReader {
     /// Regions without a valid batch header in which the reader still has to look for records.
     private var regions: [Resolution.Region] = []
 
-    /// - Parameter following: the number of the next segment, or `nil` if this is the newest segment.
+    /// - Parameters:
+    ///   - following: the number of the next segment, or `nil` if this is the newest segment.
+    ///   - checkpoints: the index of each shard's newest checkpoint, or 0.
     init(
         _ number: UInt64, fileSize: Int, following: UInt64?, lastBatch: UInt64, owner: NodeIdentity,
-        _ disk: inout DiskRequests
+        checkpoints: [ShardID: LogIndex], _ disk: inout DiskRequests
     ) {
         self.following = following
         self.lastBatch = lastBatch
+        self.checkpoints = checkpoints
         scan = SegmentScan(number: number, size: fileSize, owner: owner)
         read(.segmentHeader, offset: 0, count: FileHeader.bytes, &disk)
     }
@@ -74,6 +86,7 @@ struct SegmentReader {
         switch step {
         case .segmentHeader: try takeHeader(bytes ?? .empty, &disk)
         case .tableFooter: takeFooter(bytes ?? .empty, &disk)
+        case .summary: return takeSummary(bytes ?? .empty, &disk)
         case .tableBody: return takeTable(bytes ?? .empty, &disk)
         case .nextBatch: takeNextBatch(bytes ?? .empty, &disk)
         case .scanning:
@@ -106,7 +119,30 @@ struct SegmentReader {
         footer = TableFooter(bytes.bytes, cluster: owner.cluster, segment: number, size: size)
         guard let footer else { return scanInstead(&disk) }
         limit = footer.end
-        read(.tableBody, offset: footer.tableOffset(size: size), count: footer.recordCount * RecordHeader.size, &disk)
+        readSummary(Self.summaryGuess, footer, &disk)
+    }
+
+    private mutating func readSummary(_ count: Int, _ footer: TableFooter, _ disk: inout DiskRequests) {
+        let end = footer.tableOffset(size: size)
+        summaryBytes = min(count, end - footer.end)
+        read(.summary, offset: end - summaryBytes, count: summaryBytes, &disk)
+    }
+
+    private mutating func takeSummary(_ bytes: Slab, _ disk: inout DiskRequests) -> Content? {
+        guard let footer else { return nil }
+        let end = footer.tableOffset(size: size)
+        // The replica soon reads the entries above its checkpoint. So check their table now, when a scan can replace it.
+        if let summary = SegmentSummary(endOf: bytes.bytes, footer: footer),
+            summary.rows.allSatisfy({ !$0.isEntry || $0.lastOfStretch <= checkpoints[$0.shard] ?? $0.lastOfStretch })
+        {
+            return .summary(summary, footer)
+        }
+        if let count = SegmentSummary.size(endOf: bytes.bytes), count > summaryBytes, count <= end - footer.end {
+            readSummary(count, footer, &disk)
+        } else {
+            read(.tableBody, offset: end, count: footer.recordCount * RecordHeader.size, &disk)
+        }
+        return nil
     }
 
     private mutating func takeTable(_ bytes: Slab, _ disk: inout DiskRequests) -> Content? {
@@ -116,7 +152,7 @@ struct SegmentReader {
             scanInstead(&disk)
             return nil
         }
-        return .table(records, lastBatch: footer.lastBatch)
+        return .table(records, footer)
     }
 
     private mutating func scanInstead(_ disk: inout DiskRequests) {

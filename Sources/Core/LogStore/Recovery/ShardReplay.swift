@@ -75,6 +75,25 @@ struct ShardReplay {
         }
     }
 
+    /// Replays a row of a summary, and its followers.
+    mutating func take(stretch row: RecordHeader, segment: UInt64) {
+        take(ScannedRecord(header: row, isWhole: !row.isUnreadable), segment: segment)
+        let last = row.lastOfStretch
+        guard last > row.index else { return }
+        // Followers of an entry only extend the log. Repairs below the start only make entries readable.
+        if row.kind == .entry ? row.index > tail.start.index : last <= tail.start.index {
+            tail.extend(to: last, row.term)
+            index.place(after: row.index, through: last)
+            return configurations.removeAll { $0.index > row.index && $0.index <= last }
+        }
+        var follower = row
+        follower.previousTerm = row.term.rawValue
+        while follower.index < last {
+            follower.index = follower.index.next
+            take(ScannedRecord(header: follower, isWhole: true), segment: segment)
+        }
+    }
+
     private mutating func takeEntry(_ record: ScannedRecord, _ segment: UInt64) {
         let header = record.header
         guard header.index > tail.start.index else { return }

@@ -23,13 +23,10 @@ struct ActiveSegment {
     /// Where the table would begin if there were no zeros before it.
     private var tableStart: Int { size - TableFooter.size - table.count }
 
-    /// Whether the batches left enough room for the table. Marks for lost records may have made the table too long.
-    var hasTableRoom: Bool { tableStart >= end }
-
-    /// Whether the segment has room for such a batch, and after it still for the table.
+    /// Whether the segment has room for such a batch, and after it still for the summary and the table.
     func fits(bytes: Int, records: Int) -> Bool {
         let table = TableFooter.size + (recordCount + records) * RecordHeader.size
-        return end + Layout.aligned(bytes) + Layout.aligned(table) <= size
+        return end + Layout.aligned(bytes) + Layout.aligned(table + SegmentSummary.reserve(segmentBytes: size)) <= size
     }
 
     /// Adds a batch at `address`. `headers` are the headers of its records.
@@ -39,25 +36,33 @@ struct ActiveSegment {
         opening = 0
     }
 
-    /// The table with its footer, and zeros before them to fill up the first block.
+    /// The footer, or `nil` if the batches left no room for the table. Marks for lost records may have made the table
+    /// too long.
+    func footer(cluster: ClusterID, lastBatch: UInt64) -> TableFooter? {
+        guard tableStart >= end else { return nil }
+        return TableFooter(
+            cluster: cluster, segment: number, recordCount: recordCount, lastBatch: lastBatch, end: end,
+            flags: tableFlags, tableChecksum: table.bytes.withUnsafeBytes { crc32c($0) })
+    }
+
+    /// The summary if there is room for it, the table and the footer, and zeros before them to fill up the first block.
     ///
     /// If the table is too long, returns one block of zeros instead. Then the next start finds no table, and scans the
     /// batches. Returns `nil` if there is no room for this block either.
     func sealedTable(cluster: ClusterID, lastBatch: UInt64) -> (Slab, offset: Int)? {
-        let offset = tableStart / Layout.alignment * Layout.alignment
-        guard offset >= end else {
+        guard let footer = footer(cluster: cluster, lastBatch: lastBatch) else {
             precondition(tableFlags != 0, "the table would overwrite a batch")
             let last = size - Layout.alignment
             return last >= end ? (Slab([UInt8](repeating: 0, count: Layout.alignment)), last) : nil
         }
+        let records = table.bytes.withUnsafeBytes { SegmentTable.records(in: $0) } ?? []
+        var summary = SegmentSummary(table: records).encoded(for: footer)
+        if tableStart - summary.count < end { summary = [] }
+        let offset = (tableStart - summary.count) / Layout.alignment * Layout.alignment
         var writer = WireWriter(reserving: size - offset)
-        writer.zeros(tableStart - offset)
-        table.bytes.withUnsafeBytes { writer.raw($0) }
-        let checksum = table.bytes.withUnsafeBytes { crc32c($0) }
-        TableFooter(
-            cluster: cluster, segment: number, recordCount: recordCount, lastBatch: lastBatch, end: end,
-            flags: tableFlags, tableChecksum: checksum
-        ).encode(into: &writer)
+        writer.zeros(tableStart - summary.count - offset)
+        for part in [summary, table.bytes] { part.withUnsafeBytes { writer.raw($0) } }
+        footer.encode(into: &writer)
         return (Slab(writer.bytes), offset)
     }
 }

@@ -34,7 +34,7 @@ extension NodeLog {
     }
 
     mutating func sealed() {
-        segments.seal(hasTable: active.hasTableRoom)
+        segments.seal(active.footer(cluster: cluster, lastBatch: batches.lastNumber))
         disk.emit(.close(.segment(active.number)), .write, .ignore)
         roll = .awaitingSpare
         advanceRoll()

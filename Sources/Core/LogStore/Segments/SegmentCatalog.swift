@@ -8,8 +8,11 @@ struct SegmentInfo {
     /// too.
     var highest: [LogIndex]
     var isSealed: Bool
-    /// Whether the segment has no readable table on disk. In this case its table stays in memory.
-    var isTableDamaged = false
+    /// `nil` if the segment has no readable table on disk. In this case its table stays in memory.
+    var footer: TableFooter?
+    /// Whether the entries of each shard ascend in the segment, without a truncation, a repair or damage. Then a row
+    /// of the table needs no other row to be understood.
+    var isPlain = true
 }
 
 /// The segments of the log, and the tables that reads need.
@@ -22,49 +25,59 @@ struct SegmentCatalog {
     private var tables: [UInt64: SegmentTable] = [:]
     /// The segments whose tables were loaded from disk. The segment that was used last is at the end.
     private var loaded: [UInt64] = []
-    private let cluster: ClusterID
     private let slots: ShardSlots
     private let options: NodeLog.Options
 
-    init(cluster: ClusterID, slots: ShardSlots, options: NodeLog.Options) {
-        self.cluster = cluster
+    init(slots: ShardSlots, options: NodeLog.Options) {
         self.slots = slots
         self.options = options
     }
 
-    /// Adds a newer segment, which has no records yet.
-    mutating func open(_ number: UInt64, size: Int, isSealed: Bool = false, isTableDamaged: Bool = false) {
-        infos.append(
-            SegmentInfo(
-                number: number, size: size, highest: Array(repeating: .zero, count: slots.count), isSealed: isSealed,
-                isTableDamaged: isTableDamaged))
-        tables[number] = SegmentTable(shardCount: slots.count)
-        dropOldTables()
+    /// Adds a newer segment, which has no records yet. `keepsTable` is false if `add` will not get all of them.
+    mutating func open(_ number: UInt64, size: Int, keepsTable: Bool = true) {
+        let highest = Array(repeating: LogIndex.zero, count: slots.count)
+        infos.append(SegmentInfo(number: number, size: size, highest: highest, isSealed: false))
+        if keepsTable { tables[number] = SegmentTable(shardCount: slots.count) }
+        if let old = infos.dropLast(recent).last, old.footer != nil, !loaded.contains(old.number) {
+            tables[old.number] = nil
+        }
     }
 
-    /// Adds a record to the newest segment. `isReadable` says whether the payload can be read back.
-    mutating func add(_ record: RecordHeader, slot: Int, isReadable: Bool = true) {
+    /// Adds a record to the newest segment. `isReadable` says whether the payload can be read back. `last` is the last
+    /// entry that a row of a summary stands for.
+    mutating func add(_ record: RecordHeader, slot: Int, isReadable: Bool = true, last: LogIndex? = nil) {
         let newest = infos.count - 1
+        let highest = infos[newest].highest[slot]
         if isReadable { tables[infos[newest].number]?.add(record, slot: slot) }
-        if record.isEntry { infos[newest].highest[slot] = max(infos[newest].highest[slot], record.index) }
+        if record.isEntry { infos[newest].highest[slot] = max(highest, last ?? record.index) }
+        let isPlain =
+            record.kind == .hardState || record.kind == .logStart || record.kind == .entry && record.index > highest
+        if !isPlain || !isReadable { infos[newest].isPlain = false }
     }
 
-    /// Marks the newest segment as sealed. `hasTable` says whether its table is on disk.
-    mutating func seal(hasTable: Bool) {
+    /// Marks the newest segment as sealed. `footer` is `nil` if its table is not on disk.
+    mutating func seal(_ footer: TableFooter?) {
         infos[infos.count - 1].isSealed = true
-        infos[infos.count - 1].isTableDamaged = !hasTable
+        infos[infos.count - 1].footer = footer
     }
 
-    func size(of segment: UInt64) -> Int? { infos.first { $0.number == segment }?.size }
+    /// O(log segments).
+    func info(of segment: UInt64) -> SegmentInfo? {
+        let at = infos.partitionPoint { $0.number < segment }
+        return at < infos.count && infos[at].number == segment ? infos[at] : nil
+    }
 
     /// Forgets the oldest segments, up to `segment`.
     mutating func expire(through segment: UInt64) {
-        for info in infos where info.number <= segment { tables[info.number] = nil }
+        for info in infos.prefix(while: { $0.number <= segment }) { tables[info.number] = nil }
         loaded.removeAll { $0 <= segment }
         infos.removeAll { $0.number <= segment }
     }
 
     // MARK: - Tables
+
+    /// The number of the newest segments whose tables stay in memory, with the active one.
+    private var recent: Int { options.recentTables + 1 }
 
     /// The table of a segment, if the table is in memory. A loaded table stays in memory longer when it is used.
     mutating func use(_ segment: UInt64) -> SegmentTable? {
@@ -75,33 +88,9 @@ struct SegmentCatalog {
         return tables[segment]
     }
 
-    /// Starts to load the table of a sealed segment. Reads the footer first, because the footer says where the table
-    /// is.
-    func readFooter(of segment: UInt64, _ disk: inout DiskRequests) {
-        guard let info = infos.first(where: { $0.number == segment }), info.isSealed else {
-            preconditionFailure("an extent in a segment without a table")
-        }
-        disk.emit(
-            .read(.segment(segment), offset: UInt64(info.size - TableFooter.size), count: TableFooter.size), .read,
-            .tableFooter(segment: segment))
-    }
-
-    /// - Returns: whether the footer is undamaged. If so, the table is being read now.
-    func readTable(of segment: UInt64, _ footer: DiskCompletion.Result, _ disk: inout DiskRequests) -> Bool {
-        guard let size = size(of: segment), case .bytes(let slab) = footer,
-            let footer = TableFooter(slab.bytes, cluster: cluster, segment: segment, size: size)
-        else { return false }
-        disk.emit(
-            .read(
-                .segment(segment), offset: UInt64(footer.tableOffset(size: size)),
-                count: footer.recordCount * RecordHeader.size), .read,
-            .tableBody(segment: segment, checksum: footer.tableChecksum))
-        return true
-    }
-
     /// - Returns: whether the table is undamaged. If so, the table is in memory now.
-    mutating func keepTable(of segment: UInt64, _ body: DiskCompletion.Result, checksum: UInt32) -> Bool {
-        guard case .bytes(let slab) = body, slab.checksum == checksum,
+    mutating func keepTable(of segment: UInt64, _ body: DiskCompletion.Result) -> Bool {
+        guard case .bytes(let slab) = body, slab.checksum == info(of: segment)?.footer?.tableChecksum,
             let records = SegmentTable.records(in: slab.bytes)
         else { return false }
         let table = SegmentTable(shardCount: slots.count)
@@ -110,18 +99,10 @@ struct SegmentCatalog {
         }
         tables[segment] = table
         loaded.append(segment)
-        dropOldTables()
+        if loaded.count > options.loadedTables {
+            let oldest = loaded.removeFirst()
+            if !infos.suffix(recent).contains(where: { $0.number == oldest }) { tables[oldest] = nil }
+        }
         return true
-    }
-
-    private mutating func dropOldTables() {
-        let recent = options.recentTables + 1
-        for info in infos.dropLast(recent) where info.isSealed && !info.isTableDamaged {
-            if !loaded.contains(info.number) { tables[info.number] = nil }
-        }
-        while loaded.count > options.loadedTables {
-            let segment = loaded.removeFirst()
-            if !infos.suffix(recent).contains(where: { $0.number == segment }) { tables[segment] = nil }
-        }
     }
 }

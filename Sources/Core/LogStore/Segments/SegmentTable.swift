@@ -37,8 +37,7 @@ final class SegmentTable {
     private func ref(_ record: RecordHeader, _ slot: Int, after at: Int) -> EntryRef {
         var ref = EntryRef(record)
         if ref.recordCount == 0, at > 0 {
-            let before = refs[slot][at - 1]
-            ref.firstOrdinal = before.firstOrdinal + UInt64(before.recordCount)
+            ref.firstOrdinal = refs[slot][at - 1].endOrdinal
         }
         return ref
     }
@@ -59,8 +58,7 @@ final class SegmentTable {
         let entries = refs[slot][position(slot, extent.first)..<position(slot, extent.last.next)]
         let later = entries.partitionPoint { $0.firstOrdinal <= ordinal.rawValue }
         // Skip entries without payments. They have the same ordinal as the next entry with payments.
-        guard let ref = entries[..<later].last(where: { $0.recordCount > 0 }),
-            ordinal.rawValue < ref.firstOrdinal + UInt64(ref.recordCount)
+        guard let ref = entries[..<later].last(where: { $0.recordCount > 0 }), ordinal.rawValue < ref.endOrdinal
         else { return nil }
         return ref
     }

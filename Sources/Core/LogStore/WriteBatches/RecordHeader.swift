@@ -150,4 +150,5 @@ struct EntryRef {
     }
 
     var end: Int { Int(offset) + Int(length) }
+    var endOrdinal: UInt64 { firstOrdinal + UInt64(recordCount) }
 }
