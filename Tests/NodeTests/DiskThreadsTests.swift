@@ -139,6 +139,21 @@ struct DiskThreadsTests {
         #expect(open < 250)
     }
 
+    @Test func aRunIsWrittenOnItsOwnLaneAndListedByItsName() throws {
+        let disk = try Disk(temporary.path)
+        let run = RunName(.refunds, ShardID(3), Ordinal(1 << 18)..<Ordinal(1 << 47), digest: .max)
+        let results = disk.perform(
+            [
+                .open(.runTemporary(run), create: true), .write(.runTemporary(run), offset: 0, [Slab([1, 2])]),
+                .sync(.runTemporary(run)), .rename(from: .runTemporary(run), to: .run(run)), .syncDirectory,
+            ], lane: .runs)
+        #expect(results.allSatisfy { $0.isDone })
+        #expect(disk.perform(.list).names == [FileEntry(name: .run(run), size: 2)])
+        #expect(disk.perform(.read(.run(run), offset: 0, count: 9), lane: .read).bytes == [1, 2])
+        #expect(disk.perform(.remove(.run(run)), lane: .runs).isDone)
+        #expect(disk.perform(.read(.run(run), offset: 0, count: 9), lane: .read).error?.code == ENOENT)
+    }
+
     @Test func everyOperationIsTimed() throws {
         let disk = try Disk(temporary.path)
         _ = disk.perform([

@@ -6,7 +6,7 @@ import TestKit
 import Testing
 import Wire
 
-/// Checkpoint files: durable or not there at all, in chains, and what the log makes of them.
+/// Checkpoint files: durable or not there at all, which of them stay, and what the log makes of them.
 @Suite struct CheckpointTests {
     private func slab(_ text: String, repeated count: Int = 1) -> Slab {
         Slab(Array(String(repeating: text, count: count).utf8))
@@ -19,12 +19,19 @@ import Wire
         return harness
     }
 
-    private func write(_ index: UInt64, _ harness: LogHarness, alone: Bool = false, term: UInt64 = 1) {
+    private func write(_ index: UInt64, _ harness: LogHarness, term: UInt64 = 1) {
         harness.checkpoint(
             one, index: LogIndex(index), term: Term(term),
             CheckpointContent(
-                state: slab("state \(index) ", repeated: 900), index: [slab("del"), slab("ta \(index)")]),
-            isFull: alone)
+                state: slab("state \(index) ", repeated: 900), index: [slab("in"), slab("dex \(index)")]))
+    }
+
+    private func receive(_ index: UInt64, _ harness: LogHarness, term: UInt64) {
+        harness.snapshot(one, index: LogIndex(index), term: Term(term), state: Array(repeating: 7, count: 900))
+    }
+
+    private func files(_ harness: LogHarness) -> [UInt64] {
+        harness.disk.names.compactMap { if case .checkpoint(one, let index) = $0 { index.rawValue } else { nil } }
     }
 
     private func load(_ harness: LogHarness) -> LoadedCheckpoint? {
@@ -36,60 +43,43 @@ import Wire
 
     private func text(_ slab: Slab) -> String { String(decoding: Array(slab.bytes), as: UTF8.self) }
 
-    @Test func aChainIsRestoredOldestDeltaFirst() throws {
+    @Test func theTwoNewestStayAndTheNewestIsRestored() throws {
         let harness = try withEntries(40)
         for index in [10, 20, 30] as [UInt64] { write(index, harness) }
         #expect(harness.events.contains { if case .checkpointDurable(one, LogIndex(30)) = $0 { true } else { false } })
-        let recovered = harness.recover()?.first { $0.shard == one }
-        #expect(recovered?.checkpoints.map(\.index) == [30, 20, 10].map { LogIndex($0) })
-        #expect(recovered?.checkpoints.map(\.previous) == [LogIndex(20), LogIndex(10), nil])
-        #expect(recovered?.raft.hardState.commit == LogIndex(30), "a checkpoint holds committed entries only")
+        #expect(files(harness) == [20, 30])
+        let recovered = try harness.recovered(one)
+        #expect(recovered.checkpoints.map(\.index) == [30, 20].map { LogIndex($0) })
+        #expect(recovered.raft.hardState.commit == LogIndex(30), "a checkpoint holds committed entries only")
         let loaded = try #require(load(harness))
-        #expect(text(loaded.state).hasPrefix("state 30"))
-        #expect(loaded.deltas.map(text) == ["delta 10", "delta 20", "delta 30"])
-        #expect(loaded.info.membership == LogHarness.membership)
+        #expect(text(loaded.state).hasPrefix("state 30") && text(loaded.index) == "index 30")
+        #expect(loaded.info.membership == LogHarness.membership && !loaded.info.isSnapshot)
     }
 
-    @Test func aFullCheckpointEndsTheChainBelow() throws {
-        let harness = try withEntries(50)
+    @Test func theLastCheckpointBeforeAKeptDayStays() throws {
+        let harness = try withEntries(70)
         for index in [10, 20] as [UInt64] { write(index, harness) }
-        write(30, harness, alone: true)
-        write(40, harness)
-        let loaded = try #require(load(harness))
-        #expect(loaded.deltas.map(text) == ["delta 30", "delta 40"])
-        // The newest two chains need no more than these.
-        #expect(harness.log.checkpoints(of: one).map(\.index) == [40, 30].map { LogIndex($0) })
-        #expect(!harness.disk.names.contains(.checkpoint(one, LogIndex(10))))
+        // Days opened with the entries 20 and 35. The checkpoint 20 already contains the first of them.
+        #expect(harness.log.keepCheckpoints(of: one, before: [LogIndex(20), LogIndex(35)]) == LogIndex(11))
+        for index in [30, 40, 50, 60] as [UInt64] { write(index, harness) }
+        #expect(files(harness) == [10, 30, 50, 60])
+        #expect(harness.log.keepCheckpoints(of: one, before: [LogIndex(35)]) == LogIndex(31))
+        write(70, harness)
+        #expect(files(harness) == [30, 60, 70])
     }
 
-    @Test func aDamagedSectionFallsBackToTheOneBefore() throws {
+    @Test(arguments: [4_096 + 77, -3])
+    func aDamagedSectionFallsBackToTheOneBefore(position: Int) throws {
         let harness = try withEntries(40)
-        for index in [10, 20, 30] as [UInt64] { write(index, harness) }
-        harness.disk.flip(.checkpoint(one, LogIndex(30)), at: 4_096 + 77)
+        for index in [20, 30] as [UInt64] { write(index, harness) }
+        harness.disk.flip(.checkpoint(one, LogIndex(30)), at: position)
         harness.recover()
         harness.events = []
         let loaded = try #require(load(harness))
-        #expect(loaded.info.index == LogIndex(20))
+        #expect(loaded.info.index == LogIndex(20) && text(loaded.index) == "index 20")
         #expect(harness.events.contains { if case .checkpointDamaged(one, LogIndex(30)) = $0 { true } else { false } })
-        // The next one continues the one that was restored.
-        write(35, harness)
-        harness.recover()
-        harness.events = []
-        #expect(load(harness)?.deltas.map(text) == ["delta 10", "delta 20", "delta 35"])
-    }
-
-    @Test func aDamagedDeltaTakesEverythingThatContinuesIt() throws {
-        let harness = try withEntries(40)
-        for index in [10, 20, 30] as [UInt64] { write(index, harness) }
-        let file = FileName.checkpoint(one, LogIndex(20))
-        harness.disk.flip(file, at: harness.disk.bytes(file).count - 3)
-        harness.recover()
-        harness.events = []
-        let loaded = try #require(load(harness))
-        #expect(loaded.info.index == LogIndex(10))
-        #expect(text(loaded.state).hasPrefix("state 10"))
-        // Found as seed 4573: what nobody can restore from must not stand in the way of a leader's snapshot.
-        #expect(harness.log.checkpoints(of: one).map(\.index) == [LogIndex(10)])
+        // What nobody can restore from must not stand in the way of a leader's snapshot.
+        #expect(harness.log.checkpoints(of: one).map(\.index) == [LogIndex(20)])
     }
 
     @Test func aDamagedHeaderIsReported() throws {
@@ -110,7 +100,7 @@ import Wire
             harness.events = []
             harness.log.writeCheckpoint(
                 shard: one, index: LogIndex(20), term: Term(1), membership: LogHarness.membership,
-                content: CheckpointContent(state: slab("state 20 ", repeated: 900), index: [slab("delta 20")]),
+                content: CheckpointContent(state: slab("state 20 ", repeated: 900), index: [slab("index 20")]),
                 ops: &harness.ops)
             for _ in 0..<steps { harness.step() }
             let said = harness.events.contains { if case .checkpointDurable = $0 { true } else { false } }
@@ -168,10 +158,10 @@ import Wire
 
     /// A crash came between a snapshot's checkpoint and the hard state of its term: nobody was promised anything in
     /// that term.
-    @Test func aCheckpointOfALaterTermThanTheHardStatesBringsItsTerm() throws {
+    @Test func aSnapshotOfALaterTermThanTheHardStatesBringsItsTerm() throws {
         let harness = try withEntries(5)
         harness.write { $0.appendHardState(HardState(term: Term(1), vote: nil, commit: .zero), shard: one) }
-        write(9, harness, alone: true, term: 5)
+        receive(9, harness, term: 5)
         let recovered = try harness.recovered(one)
         #expect(recovered.raft.snapshotIndex == LogIndex(9) && recovered.raft.hardState.term == Term(5))
         let raft = RaftReplica(
@@ -179,12 +169,24 @@ import Wire
         #expect(raft.term == Term(5) && raft.fence.isEmpty)
     }
 
+    /// The replica wrote the checkpoint when its log had these entries. So the log has lost its end, and perhaps a vote.
+    @Test func anOwnCheckpointAheadOfALostLogDoesNotEnterItsTerm() throws {
+        let harness = try withEntries(5)
+        harness.write { $0.appendHardState(HardState(term: Term(1), vote: nil, commit: .zero), shard: one) }
+        write(9, harness, term: 5)
+        let recovered = try harness.recovered(one)
+        #expect(recovered.raft.snapshotIndex == LogIndex(9) && recovered.raft.hardState.term == Term(1))
+        let raft = RaftReplica(
+            group: one, me: ReplicaID(1), recovered: recovered.raft, preferred: nil, seed: 1, now: MonotonicTime(1))
+        #expect(raft.fence.contains(.noVote))
+    }
+
     /// The log of an old leader, 5 to 10 of term 3 and never committed; 5 is damaged.
     private func uncommittedTail(damaged: [UInt64], checkpoint: UInt64, term: UInt64) throws -> LogHarness {
         let harness = try withEntries(4)
         harness.log.appendHardState(HardState(term: Term(3), vote: nil, commit: LogIndex(4)), shard: one)
         harness.write { $0.append((5...10).map { sample($0, 3) }, shard: one) }
-        write(checkpoint, harness, alone: true, term: term)
+        receive(checkpoint, harness, term: term)
         harness.closeIdle()
         for index in damaged {
             let record = try #require(harness.disk.anatomy().entry(one, index))
@@ -259,7 +261,7 @@ import Wire
 
     @Test func aSnapshotReplacesALogThatDiffers() throws {
         let harness = try withEntries(20)
-        write(30, harness, alone: true)
+        receive(30, harness, term: 4)
         harness.log.appendLogStart(shard: one, index: LogIndex(30), term: Term(4), membership: LogHarness.membership)
         harness.write { $0.append([sample(31, 4)], shard: one) }
         let recovered = try harness.recovered(one)
