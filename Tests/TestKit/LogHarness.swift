@@ -130,6 +130,14 @@ package final class LogHarness {
         settle()
     }
 
+    /// Receives a peer's snapshot of the state after `index`.
+    package func snapshot(_ shard: ShardID, index: LogIndex, term: Term, state: [UInt8]) {
+        log.beginSnapshot(shard: shard, index: index, sectionBytes: [UInt64(state.count)], ops: &ops)
+        state.withUnsafeBytes { log.appendSnapshot($0, ops: &ops) }
+        log.finishSnapshot(term: term, membership: LogHarness.membership, ops: &ops)
+        settle()
+    }
+
     // MARK: - Reading back
 
     package func token() -> UInt64 {
