@@ -56,7 +56,7 @@ import Wire
         harness.reopen()
         harness.settle()
         #expect(harness.events.refusal == .unsupportedVersion(2, file: .identity))
-        #expect("\(harness.events.refusal!)".contains("identity has format version 2, this program reads 6"))
+        #expect("\(harness.events.refusal!)".contains("identity has format version 2, this program reads 7"))
     }
 
     @Test func theSegmentsSpeakWhereTheIdentityIsLost() throws {
