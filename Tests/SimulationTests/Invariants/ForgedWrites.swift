@@ -1,6 +1,7 @@
 import ClearingModel
 import Engine
 import Ledger
+import LogStore
 import Raft
 import Simulation
 import Wire
@@ -123,9 +124,12 @@ final class TamperedEngine: EngineView {
     func encodedState(of shard: ShardID) -> Slab? { real.encodedState(of: shard) }
     func stateHash(of shard: ShardID) -> UInt64? { real.stateHash(of: shard).map { $0 ^ hash } }
 
-    func indexHit(of id: TransactionID, in shard: ShardID) -> IndexHit? {
-        forgetsIDs ? nil : real.indexHit(of: id, in: shard)
+    func indexHit(of id: TransactionID, in shard: ShardID, files: (FileName) -> UnsafeRawBufferPointer?) -> IndexHit? {
+        forgetsIDs ? nil : real.indexHit(of: id, in: shard, files: files)
     }
+
+    func soundRuns(of shard: ShardID) -> [RunName] { real.soundRuns(of: shard) }
+    func missingRunRecords(of shard: ShardID) -> UInt64 { real.missingRunRecords(of: shard) }
 
     func isExpired(_ id: TransactionID, in shard: ShardID) -> Bool { real.isExpired(id, in: shard) }
 

@@ -11,7 +11,8 @@ struct GoodHistoryTests {
     /// answers.
     private static let unused = [
         "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly", "SettledOnce",
-        "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "RefundsWithinPayment", "PaidOnce",
+        "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "EqualRuns", "RefundsWithinPayment",
+        "PaidOnce",
         "BillPaidOnce",
     ]
 
