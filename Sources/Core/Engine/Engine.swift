@@ -155,7 +155,7 @@ package final class Engine {
         // nothing more.
         guard phase != .failed else { return }
         if runs.complete(completion) {
-            runCopier.goOn(in: self)
+            if runs.repair != nil { runCopier.goOn(in: self) }
             hasRunProgress = true
         } else {
             log.complete(completion, ops: &effects.disk, events: &logEvents.waiting)

@@ -58,9 +58,10 @@ package final class RunSet {
     }
 
     var end: Ordinal { position.end }
-    var isBuilding: Bool { builds.contains { $0.build != nil } }
+    /// Whether a run is being written.
+    private(set) var isBuilding = false
     /// Number of memtables, or of runs of one level, that wait to be written or merged.
-    package var backlog: Int { max(unwritten.count, groups.map(\.count).max().map { $0 * options.fanIn } ?? 0) }
+    package private(set) var backlog = 0
     package var count: Int { sound.count }
     package var diskBytes: UInt64 { runs.reduce(0) { $0 + ($1.header?.bytes ?? 0) } }
     package var filterBytes: Int { runs.reduce(0) { $0 + ($1.filter?.byteCount ?? 0) } }
@@ -107,7 +108,7 @@ package final class RunSet {
 
     /// Follows the ledger, and takes over the runs that have become durable. O(1) if nothing has changed.
     func update(_ ledger: ShardLedger, now: MonotonicTime) {
-        for level in builds.indices {
+        for level in builds.indices where isBuilding {
             guard let build = builds[level].build else { continue }
             switch build.state {
             case .writing, .finishing: continue
@@ -133,6 +134,7 @@ package final class RunSet {
         }
         .filter { _, name in gaps.contains { $0.overlaps(name.ordinals) } }
         findGroups()
+        backlog = groups.reduce(unwritten.count) { max($0, $1.count * options.fanIn) }
         findSpans()
     }
 
@@ -221,6 +223,8 @@ package final class RunSet {
     ///
     /// - Parameter room: the free bytes that merges may use. Memtables are written in any case.
     func step(now: MonotonicTime, room: UInt64) -> Int {
+        guard backlog > 0 || isBuilding else { return 0 }
+        defer { isBuilding = builds.contains { $0.build != nil } }
         var work = 0
         for level in builds.indices {
             if builds[level].build == nil, now >= builds[level].after {
