@@ -66,13 +66,13 @@ extension TimedProcesses {
         let record = try #require((outcome.json["storage"] as? [[String: Any]])?.first, "\(outcome)")
         #expect(outcome.code == 0 && record["verdict"] as? String == "valid", "\(outcome)")
         let points = try #require(record["points"] as? [[String: Double]])
-        #expect(points.map { $0["payments"] } == (1...10).map { Double($0) * 60_000 })
+        #expect(points.map { $0["payments"] } == [200_000, 400_000, 600_000])
         #expect(points.allSatisfy { $0.values.allSatisfy { $0 > 0 } }, "\(points)")
         let figures = try #require(record["figures"] as? [[String: Any]])
         let value = { (name: String) in figures.first { $0["name"] as? String == name }?["value"] as? Int }
         #expect(value("old ids sent again") == 61_200 && value("old ids decided again") == 0)
-        #expect(value("refund rows of 30 days") == 12_000)
-        #expect(value("of 12,000 samples, one more unit: refundExceeded") == 12_000)
+        #expect(value("refund rows of 3 days") == 12_000)
+        #expect(value("of 3,000 samples, one more unit: refundExceeded") == 3_000)
         #expect(try bench.leftovers.isEmpty)
     }
 

@@ -48,8 +48,8 @@ struct StorageNode {
 
     /// Closes the day while the node runs, and has loaded what it needs for an open day.
     func close(_ day: BusinessDay) async throws {
-        try await workspace.change([.calendar(CalendarOverrides(heldFrom: day))])
-        try await testbed.supervisor.awaitHealth(timeout: Self.patience)
+        let version = try await workspace.change([.calendar(CalendarOverrides(heldFrom: day))])
+        try await require("the held day") { try await testbed.status().groups(behind: version).isEmpty }
         try await begin(day.next)
         try await awaitQuiet()
         try await workspace.change([.calendar(CalendarOverrides())])

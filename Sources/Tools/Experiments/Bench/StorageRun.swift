@@ -7,7 +7,6 @@ import Workload
 /// The steps of a `StorageCase`.
 actor StorageRun {
     private static let memoryLimit: UInt64 = 3_500_000_000
-    private static let points = 10
 
     private(set) var record: StorageRecord
     private let storage: StorageCase
@@ -46,6 +45,9 @@ actor StorageRun {
         if storage.discardsLog { try await refund() } else { try await fetch(on: "a closed day") }
     }
 
+    /// Each point and each day takes a restart, so a small run has fewer.
+    private func restarts(atMost most: Int) -> Int { min(max(storage.payments / 200_000, 2), most) }
+
     private func note(_ name: String, _ value: Double) {
         let figure = StorageRecord.Figure(name: name, value: value)
         record.figures.append(figure)
@@ -82,8 +84,9 @@ actor StorageRun {
 
     private func grow() async throws {
         log("  " + StorageRecord.Point.heading)
-        for step in 1...Self.points {
-            let stretch = try await pay(upTo: storage.payments * step / Self.points)
+        let points = restarts(atMost: 10)
+        for step in 1...points {
+            let stretch = try await pay(upTo: storage.payments * step / points)
             var point = StorageRecord.Point(
                 payments: stored, residentBytes: try await node.use().residentBytes, peakBytes: try await checkMemory(),
                 cpuMicros: stretch.cpuMicros, perSecond: stretch.perSecond, diskBytes: node.diskBytes, restartSeconds: 0
@@ -126,7 +129,8 @@ actor StorageRun {
 
     /// Refunds a part of as many payments each day. On the last day, the rest of samples from all days.
     private func refund() async throws {
-        let (rows, days) = ((storage.payments / 50 - 1) / Limits.refundDays + 1, Limits.refundDays)
+        let days = restarts(atMost: Limits.refundDays)
+        let rows = (storage.payments / 50 - 1) / days + 1
         let (payments, first) = (payments, day.next.rawValue)
         let part = { @Sendable (row: Int) in 1 + UInt64(row) % (NumberedPayments.refundable - 1) }
         var accepted = 0
