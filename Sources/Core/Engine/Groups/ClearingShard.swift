@@ -12,8 +12,13 @@ final class ClearingShard {
     let idRuns: RunSet
     let refundRuns: RunSet
     var horizons = Horizons()
+    /// The end of the last memtable whose records are durable in this replica's log. It becomes `next` when the log is
+    /// durable up to the entry `nextAt`.
+    var logged = (end: Ordinal.zero, next: Ordinal.zero, nextAt: LogIndex.zero)
     /// Whether so many runs wait for the disk that the leader takes no new payments. Responses are never held up.
     var areRunsBehind = false
+    /// Whether the memtables alone are so many.
+    var areMemtablesBehind = false
     // What the leader keeps only in memory. A new leader starts with fresh values.
     var open = OpenEntry()
     /// Entries that are sealed and wait for room in the pipeline, oldest first.

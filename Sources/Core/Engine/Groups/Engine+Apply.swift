@@ -5,6 +5,8 @@ import Raft
 extension Engine {
     func apply(_ group: Group) {
         guard !group.isReading, !group.lacksState else { return }
+        // A leader refuses payments instead. The entries wait in the log, and not as memtables in memory.
+        if group.clearing?.areMemtablesBehind == true, !group.isLeader { return }
         while group.applied < group.commit {
             guard let entry = group.raft.entryInPlace(at: group.applied.next) else {
                 group.isReading = true

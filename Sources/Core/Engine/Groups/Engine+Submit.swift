@@ -25,7 +25,7 @@ extension Engine {
         guard shard.queue.hasRoom(for: submit.count, of: account),
             connection.pendingRequests < Limits.connectionWindowRequests,
             connection.pendingBytes + bytes <= Limits.connectionWindowBytes, duplicateCheck.hasRoom(for: account),
-            !shard.areRunsBehind || (0..<submit.count).contains(where: { submit[$0].act?.isEnd == true })
+            !shard.areRunsBehind || (0..<submit.count).allSatisfy({ submit[$0].act?.isEnd == true })
         else { return refuse(reply, shard: submit.shard, .overloaded) }
         shard.queue.add(submit.count, to: account)
         connection.pendingRequests += 1

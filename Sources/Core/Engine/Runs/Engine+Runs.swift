@@ -25,8 +25,14 @@ extension Engine {
     /// Call it in every tick, and after a ledger was replaced.
     func updateRuns(of shard: ClearingShard) {
         guard !shard.group.lacksState else { return }
-        runs.update(shard.ledger, now: now)
+        let (group, ledger) = (shard.group, shard.ledger)
+        if group.raft.durableIndex >= shard.logged.nextAt {
+            shard.logged = (shard.logged.next, ledger.memtables[ledger.memtables.count - 1].from, group.applied)
+        }
+        runs.update(ledger, logged: shard.logged.end, now: now)
         shard.areRunsBehind = shard.runBacklog >= Limits.runBacklog
+        shard.areMemtablesBehind =
+            max(shard.idRuns.unwrittenCount, shard.refundRuns.unwrittenCount) >= Limits.runBacklog
         shard.horizons.note(durable: runs.durableEnd(of: shard.shard), now: now, delay: configuration.horizonDelay)
     }
 
@@ -34,6 +40,7 @@ extension Engine {
         for event in runs.takeEvents() { report(event) }
         runCopier.goOn(in: self)
         for shard in groups.clearing { updateRuns(of: shard) }
+        pageReads.tick(in: self)
         runs.tick(now: now, random: &random)
         let applied = Int(metrics.appliedRecords - runWork.appliedRecords)
         runWork = (min(runWork.items, 0) + Self.itemsPerTick + Self.itemsPerRecord * applied, metrics.appliedRecords)

@@ -5,6 +5,10 @@ import LogStore
 /// What one request knows of the runs. The request is looked up from the beginning after every wait for the disk, and
 /// then searches only the runs that are new since. So it does not matter what the ledger has done meanwhile.
 struct RunSearch {
+    /// Filters that a request probes when it arrives, and that all waiting requests probe in a tick. They take about
+    /// 5 ms. A full request of ids stays below this, but not one of refunds that name the oldest day.
+    fileprivate static let probes = 32 * Limits.maximumRecords
+
     let shard: ClearingShard
     /// Reads a page of every run in question, so that the time reveals nothing.
     var isBlind = false
@@ -16,6 +20,7 @@ struct RunSearch {
     fileprivate var wanted: [(kind: RunKind, key: IndexKey, ordinals: Range<Ordinal>)] = []
     /// The runs below this ordinal were searched, and have these of the request's keys.
     fileprivate var searchedBelow = Ordinal.zero
+    private var probesLeft = probes
     fileprivate var found: [Key: IndexItem] = [:]
 
     fileprivate struct Key: Hashable {
@@ -34,7 +39,9 @@ struct RunSearch {
     mutating func find(_ kind: RunKind, _ key: IndexKey, in ordinals: Range<Ordinal>) -> IndexItem? {
         if searchedBelow < ordinals.upperBound {
             let rest = max(ordinals.lowerBound, searchedBelow)..<ordinals.upperBound
-            switch shard.runs(kind).probe(key, in: rest, isBlind: isBlind) {
+            let runs = shard.runs(kind)
+            probesLeft -= runs.filters(from: rest.lowerBound)
+            switch probesLeft < 0 ? .needsRead : runs.probe(key, in: rest, isBlind: isBlind) {
             case .absent: break
             case .needsRead: wanted.append((kind, key, rest))
             case .unknown: isUnreadable = true
@@ -64,6 +71,12 @@ final class PageReads {
     /// Pages that are being read. One key may need a page of each run, so this may exceed `Limits.pageReads`.
     private(set) var count = 0
     private var isStarting = false
+    private var probesLeft = RunSearch.probes
+
+    func tick(in engine: Engine) {
+        probesLeft = RunSearch.probes
+        if !waiting.isEmpty { startReads(in: engine) }
+    }
 
     /// Reads what the search needs, and then calls `resume`, perhaps at once.
     func read(
@@ -80,7 +93,7 @@ final class PageReads {
         guard !isStarting else { return }
         isStarting = true
         defer { isStarting = false }
-        while count < Limits.pageReads, let job = waiting.next() {
+        while count < Limits.pageReads, probesLeft > 0, let job = waiting.next() {
             // Nobody would get the reply.
             if engine.connections[job.request.reply.connection] == nil { job.search.isUnreadable = true }
             guard let (kind, key, ordinals) = job.search.wanted.popLast(), !job.search.isUnreadable else {
@@ -90,6 +103,7 @@ final class PageReads {
             }
             if job.search.needsDisk { waiting.join(job, of: job.request.account) }
             job.reading += 1
+            probesLeft -= job.search.shard.runs(kind).filters(from: ordinals.lowerBound)
             var pages = 0
             pages = job.search.shard.runs(kind).find(key, in: ordinals, isBlind: job.search.isBlind) {
                 [unowned self, unowned engine] finding in

@@ -4,7 +4,8 @@ import ClearingModel
 /// not search the runs for it.
 ///
 /// A sender is a debtor, an instructing participant and the note bit. Senders that hash to the same cell share a
-/// ceiling, which costs only time. Without cells, every id is below its ceiling.
+/// ceiling, which costs only time. The senders of one instructing participant use 1/32 of the cells, so nobody can raise
+/// the ceilings of all others. Without cells, every id is below its ceiling.
 final class Ceilings {
     /// What a loop needs. It stays valid as long as the ceilings exist.
     struct Cells: BitwiseCopyable {
@@ -16,7 +17,8 @@ final class Ceilings {
         @inline(__always)
         private func cell(_ id: TransactionID) -> UnsafeMutablePointer<UInt64> {
             let sender = ShardLedger.mixed(id.parties &* factor, id.dayAndSequence >> 63)
-            return base + Int(truncatingIfNeeded: sender.multipliedFullWidth(by: count).high)
+            let place = UInt64(id.instructing.direct.rawValue) &* factor &+ sender >> 5
+            return base + Int(truncatingIfNeeded: place.multipliedFullWidth(by: count).high)
         }
 
         @inline(__always)

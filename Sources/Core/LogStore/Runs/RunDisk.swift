@@ -38,6 +38,8 @@ final class RunDisk {
 
     let cluster: ClusterID
     let filterMemory = FilterMemory()
+    /// The room that the merges in progress need.
+    var mergedBytes: UInt64 = 0
     var operations: [DiskOperation] = []
     var events: [RunEvent] = []
     var waiting: [UInt64: (DiskCompletion.Result) -> Void] = [:]

@@ -34,6 +34,8 @@ package final class RunRepair {
     init(_ run: Run, disk: RunDisk) {
         self.run = run
         self.disk = disk
+        // Somebody may have removed or replaced the file while it was open.
+        for lane in [DiskOperation.Lane.read, .runs] { disk.perform(.close(.run(run.name)), lane) }
         readOn()
     }
 

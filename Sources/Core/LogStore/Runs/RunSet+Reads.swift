@@ -37,6 +37,9 @@ extension RunSet {
         return isKnown
     }
 
+    /// Number of filters that a search from this ordinal on may have to probe.
+    package func filters(from ordinal: Ordinal) -> Int { spans.partitionPoint { $0.to > ordinal.rawValue } }
+
     package func probe(_ key: IndexKey, in ordinals: Range<Ordinal>, isBlind: Bool) -> Probe {
         var needsRead = false
         let isKnown = forEachCandidate(key, in: ordinals, isBlind: isBlind) { _ in needsRead = true }

@@ -12,6 +12,8 @@ package final class RunSet {
         var firstFiltered = Ordinal.zero
         /// The end of the last full memtable.
         var end = Ordinal.zero
+        /// The end of the last memtable whose records are durable in this replica's log.
+        var logged = Ordinal.zero
     }
 
     /// The ordinals for which look-ups use one run.
@@ -36,11 +38,13 @@ package final class RunSet {
     /// The sound runs that count, and the kept ordinals that they do not cover. Both ascend.
     private(set) var sound: [Run] = []
     private var gaps: [Range<Ordinal>] = []
+    /// The other runs that count. Their intact blocks are used in the gaps.
+    private var damaged: [Run] = []
     /// They cover the kept ordinals up to `end`, the newest first.
     private(set) var spans: [Span] = []
     private(set) var searched: [Run] = []
-    /// For each level, the run that is being written, and when the next may begin after a failure.
-    private var builds: [(build: RunBuild?, after: MonotonicTime)]
+    /// For each level, the run that is being written, its size, and when the next may begin after a failure.
+    private var builds: [(build: RunBuild?, bytes: UInt64, after: MonotonicTime)]
     /// Groups of runs that can be merged, by the level of the result.
     private var groups: [[[Run]]]
     private var unwritten: [(memtable: Memtable, name: RunName)] = []
@@ -54,7 +58,7 @@ package final class RunSet {
         self.options = options
         self.disk = disk
         groups = Array(repeating: [], count: options.levels)
-        builds = Array(repeating: (nil, MonotonicTime(0)), count: options.levels)
+        builds = Array(repeating: (nil, 0, MonotonicTime(0)), count: options.levels)
     }
 
     var end: Ordinal { position.end }
@@ -62,6 +66,7 @@ package final class RunSet {
     private(set) var isBuilding = false
     /// Number of memtables, or of runs of one level, that wait to be written or merged.
     package private(set) var backlog = 0
+    package var unwrittenCount: Int { unwritten.count }
     package var count: Int { sound.count }
     package var diskBytes: UInt64 { runs.reduce(0) { $0 + ($1.header?.bytes ?? 0) } }
     package var filterBytes: Int { runs.reduce(0) { $0 + ($1.filter?.byteCount ?? 0) } }
@@ -107,7 +112,7 @@ package final class RunSet {
     // MARK: Which runs count
 
     /// Follows the ledger, and takes over the runs that have become durable. O(1) if nothing has changed.
-    func update(_ ledger: ShardLedger, now: MonotonicTime) {
+    func update(_ ledger: ShardLedger, logged: Ordinal, now: MonotonicTime) {
         for level in builds.indices where isBuilding {
             guard let build = builds[level].build else { continue }
             switch build.state {
@@ -121,11 +126,12 @@ package final class RunSet {
                 }
             }
             builds[level].build = nil
+            if level > 0 { disk.mergedBytes -= builds[level].bytes }
         }
         let memtables = ledger.memtables
         let current = Position(
             firstKept: ledger.firstKept(kind), firstFiltered: kind == .ids ? ledger.firstOfOpenDays : .zero,
-            end: memtables[memtables.count - 1].from)
+            end: memtables[memtables.count - 1].from, logged: logged)
         guard isChanged || current != position else { return }
         (position, isChanged) = (current, false)
         select(digests: Dictionary(uniqueKeysWithValues: memtables.map { ($0.from, $0.startDigest) }))
@@ -140,11 +146,14 @@ package final class RunSet {
 
     /// Removes the runs that have expired, belong to another history, or add nothing to the others.
     ///
-    /// - Parameter digests: the digests of the index that the ledger knows. Each run that fits adds the one at its start.
+    /// A run counts only if a chain of digests leads to it from the ledger. So the runs below a gap wait until it is
+    /// filled: they may be from before an unsafe recovery.
+    ///
+    /// - Parameter digests: the digests of the index that the ledger knows.
     private func select(digests: [Ordinal: UInt64]) {
         var digests = digests
         runs.sort { ($1.name.to, $0.name.from, $0.name.digest) < ($0.name.to, $1.name.from, $1.name.digest) }
-        (sound, gaps) = ([], [])
+        (sound, damaged, gaps) = ([], [], [])
         var covered = end
         for run in runs where run.name.to <= end {
             let (name, digest) = (run.name, digests[run.name.to])
@@ -152,8 +161,12 @@ package final class RunSet {
                 retire(run)
                 continue
             }
-            if digest != nil, let header = run.header { digests[name.from] = header.startDigest }
-            guard run.isSound else { continue }
+            guard digest != nil, let header = run.header else { continue }
+            digests[name.from] = header.startDigest
+            guard run.isSound else {
+                damaged.append(run)
+                continue
+            }
             if name.to < covered { gaps.append(name.to..<covered) }
             sound.append(run)
             covered = name.from
@@ -193,7 +206,7 @@ package final class RunSet {
         for gap in gaps {
             var to = gap.upperBound
             while to > gap.lowerBound {
-                let below = runs.filter { !$0.isSound && $0.header != nil && $0.name.to <= end && $0.name.from < to }
+                let below = damaged.filter { !$0.isRetired && $0.name.from < to }
                 let run = below.first { $0.name.to >= to }
                 let from = max(gap.lowerBound, run?.name.from ?? below.map(\.name.to).max() ?? .zero)
                 add(run, from..<to)
@@ -210,7 +223,9 @@ package final class RunSet {
         groups = Array(repeating: [], count: options.levels)
         for first in sound.indices.dropLast(options.fanIn - 1) {
             let (name, group) = (sound[first].name, sound[first..<first + options.fanIn])
+            // After a crash, a run counts only if the log reaches its end. Its inputs are gone by then.
             guard name.from.rawValue % UInt64(name.span * options.fanIn) == 0,
+                name.from + name.span * options.fanIn <= position.logged,
                 zip(group, 0...).allSatisfy({ $0.name.from == name.from + $1 * name.span && $0.name.span == name.span }
                 ),
                 let level = level(of: name), level + 1 < options.levels
@@ -245,7 +260,10 @@ package final class RunSet {
     private func merge(into level: Int, room: UInt64) -> RunBuild? {
         guard let group = groups[level].first, let last = group.last?.name else { return nil }
         let headers = group.compactMap(\.header)
-        guard headers.reduce(0, { $0 + $1.bytes }) < room else { return nil }
+        let bytes = headers.reduce(0) { $0 + $1.bytes }
+        guard disk.mergedBytes + bytes < room else { return nil }
+        builds[level].bytes = bytes
+        disk.mergedBytes += bytes
         let name = RunName(kind, shard, group[0].name.from..<last.to, digest: last.digest)
         #if SUANPAN_MUTATIONS
             if Mutation.active == .removeInputsEarly { disk.perform(.remove(.run(last))) }

@@ -114,10 +114,12 @@ package final class RunStore {
     // MARK: Work
 
     /// Follows a ledger, and lets it forget the memtables that are in durable runs. O(1) if nothing has changed.
-    package func update(_ ledger: ShardLedger, now: MonotonicTime) {
+    ///
+    /// - Parameter logged: the end of the last memtable whose records are durable in the log.
+    package func update(_ ledger: ShardLedger, logged: Ordinal, now: MonotonicTime) {
         guard let slot = slots[ledger.shard] else { return }
-        sets[2 * slot].update(ledger, now: now)
-        sets[2 * slot + 1].update(ledger, now: now)
+        sets[2 * slot].update(ledger, logged: logged, now: now)
+        sets[2 * slot + 1].update(ledger, logged: logged, now: now)
         let end = durableEnd(of: ledger.shard)
         if min(end, ledger.horizon) > ledger.border { ledger.release(below: end) }
     }
@@ -211,7 +213,8 @@ package final class RunStore {
 
     // MARK: Repairs
 
-    /// Ends a repair that is over, and begins the next one that is due. The newest runs come first.
+    /// Ends a repair that is over, and begins the next one that is due. The one that has waited longest comes first,
+    /// or else the newest.
     package func continueRepairs(now: MonotonicTime) {
         if let ended = repair {
             guard ended.isOver else { return }
@@ -220,11 +223,11 @@ package final class RunStore {
             set(ended.name.kind, of: ended.name.shard)?.noteChange()
             repair = nil
         }
+        var due: [Run] = []
         for set in sets where set.runs.count > set.count {
-            guard let run = set.runs.first(where: { !$0.isSound && $0.name.to <= set.end && $0.repairAfter <= now })
-            else { continue }
-            return repair = RunRepair(run, disk: disk)
+            due += set.runs.filter { !$0.isSound && $0.name.to <= set.end && $0.repairAfter <= now }
         }
+        repair = due.min { $0.repairAfter < $1.repairAfter }.map { RunRepair($0, disk: disk) }
     }
 
     /// Reads blocks for a peer, which checks them. `then` gets no bytes if this replica does not have the run.

@@ -192,6 +192,8 @@ package struct WorldParameters: Sendable {
         var options = NodeLog.Options()
         options.segmentBytes = segmentBytes
         options.batchBytes = segmentBytes / 4
+        // So reads search the tables of old segments on disk.
+        if seed % 2 == 1 { (options.searchedRows, options.recentTables, options.loadedTables) = (4, 1, 1) }
         return options
     }
 
