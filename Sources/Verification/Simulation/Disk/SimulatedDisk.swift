@@ -48,6 +48,12 @@ final class SimulatedDisk: DiskView {
         harmedCheckpoints = []
     }
 
+    /// Erases all but the checkpoints and runs, and makes that durable.
+    func eraseLog() {
+        for name in names where name.isSegment || name == .identity { files[name] = nil }
+        unsyncedNames = []
+    }
+
     // MARK: Operations
 
     func perform(_ kind: DiskOperation.Kind) -> DiskCompletion.Result {

@@ -132,7 +132,9 @@ extension World {
                 isHeldByOthers(machines[victim])
             else { return }
             strikes(.emptied)
-            empty(machines[victim], downFor: fault.lasts)
+            // A snapshot without a log looks like a crash during its installation.
+            let isLogOnly = random.oneIn(2) && checker.track(machines[victim].node)?.hasSnapshots == false
+            empty(machines[victim], downFor: fault.lasts, isLogOnly: isLogOnly)
         case .restart: for one in machines { rollingRestart(one, fault, &random) }
         case .transfer:
             let shard = ShardID(UInt16(random.below(UInt64(parameters.shards + 1))))

@@ -309,12 +309,16 @@ extension World {
     }
 
     /// Gives the node an empty disk under its old name, as if an operator had formatted the disk by mistake.
-    func empty(_ machine: Machine, downFor: UInt64) {
+    ///
+    /// - Parameter isLogOnly: the checkpoints stay. They are then the only sign that the node has lost its votes.
+    func empty(_ machine: Machine, downFor: UInt64, isLogOnly: Bool = false) {
         crash(machine, power: false, downFor: nil)
-        machine.disk.erase()
+        if isLogOnly { machine.disk.eraseLog() } else { machine.disk.erase() }
         machine.isDamaged = true
         machine.isEmptied = true
-        trace.add(.fault, at: now, node: machine.position, 0, "emptied, and keeps its name")
+        trace.add(
+            .fault, at: now, node: machine.position, 0,
+            "emptied\(isLogOnly ? " but for its checkpoints" : ""), and keeps its name")
         checker.damaged(machine.node)
         queue.push(.start(node: machine.position, life: machine.life), at: now + downFor)
     }
