@@ -35,7 +35,7 @@ struct CatchUpSpeedTests {
         let scenario = try Scenario(shards: 1) {
             SnapshotTests.small(&$0)
             $0.ledgerOptions.checkpointIntervalBytes = 1 << 20
-            $0.snapshotChunkBytes = 512 << 10
+            ($0.logOptions.batchBytes, $0.snapshotChunkBytes) = (128 << 10, 512 << 10)
         }
         let (cluster, load) = (scenario.cluster, Load(scenario))
         let machine = cluster.machine(try SnapshotTests.follower(cluster))

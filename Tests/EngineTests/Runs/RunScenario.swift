@@ -76,9 +76,9 @@ final class RunScenario {
         let again = try decide(old.records, sourceLocation: sourceLocation)
         let querier = try send(Query(shard: Self.shard, ids: old.records.map(\.id)))
         cluster.expect(querier.decisions[1] != nil, sourceLocation: sourceLocation)
-        for decisions in [again, querier.decisions[1] ?? []] {
+        for (decisions, status) in [(again, SubmitStatus.duplicate), (querier.decisions[1] ?? [], .decided)] {
             let isSame = decisions.elementsEqual(old.decisions) {
-                $0.status == .duplicate && ($0.outcome, $0.index, $0.slot) == ($1.outcome, $1.index, $1.slot)
+                $0.status == status && ($0.outcome, $0.index, $0.slot) == ($1.outcome, $1.index, $1.slot)
             }
             #expect(isSame, sourceLocation: sourceLocation)
         }

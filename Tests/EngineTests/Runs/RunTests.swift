@@ -77,6 +77,7 @@ struct RunTests {
             $0.ledgerOptions.runRecords = 256
             $0.ledgerOptions.checkpointIntervalBytes = 256 << 10
             $0.runOptions.fanIn = 4
+            $0.logOptions.segmentBytes = 4 << 20
         }
         var old = RunScenario.Old(records: runs.payments(1...5_500), decisions: [])
         for start in stride(from: 0, to: 5_500, by: 500) {
@@ -124,6 +125,7 @@ struct RunTests {
         let machine = cluster.machine(try SnapshotTests.follower(cluster))
         cluster.kill(machine.node)
         let kept = try SnapshotTests.expired(runs.scenario, without: machine.node)
+        try runs.moveToRuns(kept[kept.count - 1].0.id)
         cluster.wipe(machine.node)
         cluster.start(machine.node)
         try runs.scenario.replaceReplicas(of: machine)
@@ -143,7 +145,6 @@ struct RunTests {
         var wanted = zip(old.decisions, old.records).map { FeedLine($0, $1) }
         let refund = runs.refund(60, 1)
         wanted.append(FeedLine(try #require(scenario.fetch(refund.id, as: .regulator("r"))).decision, refund))
-        wanted[40].decision.statusCode = SubmitStatus.decided.rawValue
         // Repeats, and a reservation that has ended, give no notification.
         let records = [old.records[3]] + requests + [requests[0].accepting, requests[1], old.records[39]]
         let decisions = try runs.decide(records)

@@ -36,6 +36,20 @@ struct BackfillTests {
             #expect(machine.has(.snapshotApplied))
         }
 
+        /// The same, but the node hears no more of its peers when it has fetched so many entries.
+        func begin(stoppingAfter entries: UInt64) throws {
+            let pairs = Set(cluster.machines.map { [$0.node, node].sorted() })
+            machine.disk.fault = { _ in
+                if metrics?.backfilledEntries ?? 0 >= entries { cluster.silent = pairs }
+                return nil
+            }
+            try begin()
+            try cluster.require(cluster.silent == pairs)
+            cluster.run(milliseconds: 50)
+            (machine.disk.fault, cluster.silent) = (nil, [])
+            #expect(!machine.has(.backfillEnds))
+        }
+
         func isComplete() -> Bool { machine.has(.backfillEnds) && missing == 0 }
 
         /// Makes the node lead and queries everything: the same results, without a request to a peer.
@@ -84,8 +98,7 @@ struct BackfillTests {
     func restart(seed: UInt64) throws {
         let lagging = try Lagging(seed: seed)
         let cluster = lagging.cluster
-        try lagging.begin()
-        cluster.run(milliseconds: 40 * Int(seed))
+        try lagging.begin(stoppingAfter: 10 * seed)
         let all = lagging.missing
         let before = try #require(lagging.metrics).backfilledEntries
         cluster.kill(lagging.node, power: true)
@@ -102,7 +115,7 @@ struct BackfillTests {
     func peerDies() throws {
         let lagging = try Lagging()
         let cluster = lagging.cluster
-        try lagging.begin()
+        try lagging.begin(stoppingAfter: 10)
         let leader = try #require(cluster.leader(of: shard))
         let giver = try #require(cluster.machines.map(\.node).first { $0 != leader && $0 != lagging.node })
         cluster.kill(giver)
@@ -115,7 +128,7 @@ struct BackfillTests {
     func alone() throws {
         let lagging = try Lagging()
         let cluster = lagging.cluster
-        try lagging.begin()
+        try lagging.begin(stoppingAfter: 10)
         for other in cluster.machines where other.node != lagging.node {
             cluster.partitions.insert([lagging.node, other.node].sorted())
         }
