@@ -32,7 +32,6 @@ struct MutationTests {
         KnownBug(mutation: "followClockLeaps", seed: 13, foundBy: ["DaysKeepTime"]),
         KnownBug(mutation: "notifyDuplicates", seed: 1, foundBy: ["NotifiedPayments"]),
         KnownBug(mutation: "acceptLate", seed: 2, foundBy: ["LedgerModel"]),
-        KnownBug(mutation: "restoreOlderSlot", seed: 1, foundBy: ["NodeStands"]),
         KnownBug(mutation: "closeWithoutStream", seed: 2, foundBy: ["LedgerModel"]),
         // It needs two faults and a restart of credits at once, which one world in thousands has.
         KnownBug(mutation: "takeBackEarly", seed: 401_301, foundBy: ["NetPositions"]),
@@ -55,6 +54,19 @@ struct MutationTests {
         KnownBug(mutation: "forgetBlocks", seed: 4, foundBy: ["EqualStates", "LedgerModel", "NodeStands"]),
         KnownBug(mutation: "payBlockedAccount", seed: 4, foundBy: ["BlocksHold"]),
         KnownBug(mutation: "overfillPipeline", seed: 104, foundBy: ["BoundedMemory"]),
+        KnownBug(mutation: "skipSecondLookUp", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "horizonBeforeDurable", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "dropReservedSlot", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "dropReservedRefundRow", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "factBeatsMemory", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "olderRowWins", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "damagedPageIsEmpty", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "leadWithoutRuns", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "ceilingForgottenAtRestore", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "removeInputsEarly", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "ownCheckpointIsSnapshot", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "noFactFromMemory", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "closedDayDropsUnsealedSlots", seed: 1, foundBy: ["LedgerModel"]),
     ]
 
     /// A change of the world moves the seed: the search begins at the one written down, which saves time, and goes on

@@ -179,8 +179,10 @@ public enum Limits {
     public static let ceilings = 8_192
     /// A leader raises the horizon this long after its run is durable. By then its followers have theirs too.
     public static let horizonDelay = MonotonicTime.Span.seconds(1)
-    /// With so many memtables or runs of one level that wait for the disk, a leader takes no new payments.
+    /// With so many runs of one level that wait to be merged, a leader takes no new payments.
     public static let runBacklog = 64
+    /// A memtable that waits for the disk counts as so many runs. It takes about 15 MB, and 4 MB of every checkpoint.
+    public static let memtableWeight = 8
     /// Pages of runs that a node reads at the same time.
     public static let pageReads = 64
     /// A node reads all its runs once in this time, to find damage.

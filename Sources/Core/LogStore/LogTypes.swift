@@ -131,7 +131,7 @@ package enum LogEvent: Sendable {
     case checkpointFailed(ShardID, LogIndex, DiskError)
     /// The newest undamaged checkpoint, or `nil` if there is none.
     case checkpointLoaded(ShardID, LoadedCheckpoint?)
-    /// The newest checkpoint with an undamaged header, or `nil` if there is none. Its file stays until `closeCheckpoint`.
+    /// The newest checkpoint with an undamaged header; `nil` if there is none. Its file stays until `closeCheckpoint`.
     case checkpointOpened(ShardID, OpenCheckpoint?)
     /// A piece of the open checkpoint, or `nil` if the piece cannot be read.
     case checkpointPiece(token: UInt64, Slab?)

@@ -46,7 +46,8 @@ extension ClearingNode {
                 "suanpan_connections_refused_total", "Connections refused before or at their first frame.",
                 \.refusedHandshakes),
             Meter(
-                "suanpan_client_memory_bytes", "Memory held by incomplete requests and unread replies.", \.memory.bytes),
+                "suanpan_client_memory_bytes", "Memory held by incomplete requests and unread replies.",
+                \.memory.bytes),
             Meter(
                 "suanpan_limit_fill_ratio",
                 "Utilisation of a limit that clients share. At 1, the heaviest client gets no more.", by: ["limit"]

@@ -202,9 +202,28 @@ struct RunDamageTests {
         cluster.run(milliseconds: 10)
         let next = runs.payments([2])
         #expect(runs.scenario.refusal(next[0]) == .overloaded && cluster.blockers == [.runsBehind])
+        // A response must not carry payments past the limit.
+        let mixed = runs.scenario.submit([request.accepting] + next)
+        cluster.expect(runs.scenario.client.refusals[mixed]?.code == .overloaded)
         #expect(try runs.decide([request.accepting])[0].outcome == .accepted)
         machine.disk.fault = nil
         cluster.expect(cluster.blockers.isEmpty)
         #expect(try runs.decide(next)[0].outcome == .accepted)
+    }
+
+    @Test("make a follower leave its entries in the log when they are far behind, so that its memory is bounded")
+    func followerFarBehind() throws {
+        let runs = try RunScenario { $0.runOptions.memtableWeight = Limits.memtableWeight }
+        let (cluster, leader) = (runs.cluster, try runs.leader)
+        let follower = try #require(cluster.machines.first { $0 !== leader })
+        fillDisk(follower.disk, from: 16)
+        for _ in 0..<20 {
+            try runs.fill(16)
+            cluster.run(milliseconds: 100)
+        }
+        let memtables = try #require(follower.engine?.metrics.appliedRecords) / 16
+        #expect(memtables == Limits.runBacklog / Limits.memtableWeight)
+        follower.disk.fault = nil
+        cluster.expect(cluster.isLevel && runs.runsAreEqual)
     }
 }

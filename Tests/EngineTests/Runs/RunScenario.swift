@@ -13,6 +13,7 @@ final class RunScenario {
     static func small(_ configuration: inout EngineConfiguration) {
         (configuration.ledgerOptions.runRecords, configuration.ledgerOptions.ceilings) = (16, 256)
         (configuration.runOptions.fanIn, configuration.runOptions.levels) = (2, 3)
+        configuration.runOptions.memtableWeight = 1
         configuration.horizonDelay = .milliseconds(10)
         // So a start does not replay the old records, and write their runs again.
         configuration.ledgerOptions.checkpointIntervalBytes = 4 << 10

@@ -169,7 +169,7 @@ import Wire
         #expect(raft.term == Term(5) && raft.fence.isEmpty)
     }
 
-    /// The replica wrote the checkpoint when its log had these entries. So the log has lost its end, and perhaps a vote.
+    /// The log had these entries when the checkpoint was written. So it has lost its end, and perhaps a vote.
     @Test func anOwnCheckpointAheadOfALostLogDoesNotEnterItsTerm() throws {
         let harness = try withEntries(5)
         harness.write { $0.appendHardState(HardState(term: Term(1), vote: nil, commit: .zero), shard: one) }

@@ -14,6 +14,7 @@ extension Engine {
             }
             group.apply(entry, in: self)
         }
+        if let shard = group.clearing { updateRuns(of: shard) }
         queries.serve(group, in: self)
     }
 

@@ -162,7 +162,7 @@ extension Engine {
             ) { $1.clearing?.missingRunRecords },
             .ofShard(
                 "suanpan_shard_run_backlog",
-                "Memtables, or runs of one level, that wait for the disk. At 64, a leader refuses payments."
+                "Runs of one level that wait for the disk; a memtable counts as 8. At 64, a leader refuses payments."
             ) { $1.clearing?.runBacklog },
             .ofShard("suanpan_shard_runs", "Sound runs.") { $1.clearing.map { $0.idRuns.count + $0.refundRuns.count } },
             .ofShard("suanpan_shard_run_bytes", "Bytes of runs on disk.") {

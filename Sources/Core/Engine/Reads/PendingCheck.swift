@@ -53,7 +53,9 @@ final class PendingCheck {
             let record = entry.payload.bytes.loadUnaligned(fromByteOffset: offset, as: Instruction.self)
             if decision.outcome == .dayClosed, decision.status == .decided {
                 late.insert(position)
-                // After a business day has closed, apply returns `dayClosed` for every id of that day. But the payment may have been accepted while the day was open. Then the sender must get the first result. Otherwise the sender may pay a second time, under another id.
+                // After a business day has closed, apply returns `dayClosed` for every id of that day. But the payment
+                // may have been accepted while the day was open. Then the sender must get the first result. Otherwise
+                // the sender may pay a second time, under another id.
                 unlocated.append((position, record))
             } else {
                 open.append((position, record))
@@ -75,7 +77,8 @@ final class PendingCheck {
             } else if ledger.isExpired(record.id.day) {
                 decisions[position].statusCode = SubmitStatus.expired.rawValue
             }
-            // A stranger must not learn whether an id exists: not from the time or order of replies, and not from a refusal because a record is unreadable. So for an unknown id it waits for the read of another record.
+            // A stranger must not learn whether an id exists: not from the time or order of replies, and not from a
+            // refusal because a record is unreadable. So for an unknown id it waits for the read of another record.
             guard let ordinal = hit?.ordinal ?? (isOfStranger ? ledger.decoy(for: record.id) : nil) else { continue }
             isDecoy = hit == nil
             decisions[position].index = ordinal.rawValue

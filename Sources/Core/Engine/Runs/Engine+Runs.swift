@@ -22,7 +22,7 @@ extension Engine {
     /// its life. So the runs keep up with any load, and take about half a millisecond at a time otherwise.
     private static let (itemsPerTick, itemsPerRecord) = (16_384, 8)
 
-    /// Call it in every tick, and after a ledger was replaced.
+    /// Call it in every tick, and after the ledger has changed.
     func updateRuns(of shard: ClearingShard) {
         guard !shard.group.lacksState else { return }
         let (group, ledger) = (shard.group, shard.ledger)
@@ -32,7 +32,7 @@ extension Engine {
         runs.update(ledger, logged: shard.logged.end, now: now)
         shard.areRunsBehind = shard.runBacklog >= Limits.runBacklog
         shard.areMemtablesBehind =
-            max(shard.idRuns.unwrittenCount, shard.refundRuns.unwrittenCount) >= Limits.runBacklog
+            max(shard.idRuns.memtableBacklog, shard.refundRuns.memtableBacklog) >= Limits.runBacklog
         shard.horizons.note(durable: runs.durableEnd(of: shard.shard), now: now, delay: configuration.horizonDelay)
     }
 

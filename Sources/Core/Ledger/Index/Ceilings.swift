@@ -4,8 +4,8 @@ import ClearingModel
 /// not search the runs for it.
 ///
 /// A sender is a debtor, an instructing participant and the note bit. Senders that hash to the same cell share a
-/// ceiling, which costs only time. The senders of one instructing participant use 1/32 of the cells, so nobody can raise
-/// the ceilings of all others. Without cells, every id is below its ceiling.
+/// ceiling, which costs only time. The senders of one instructing participant use 1/32 of the cells, so nobody can
+/// raise the ceilings of all others. Without cells, every id is below its ceiling.
 final class Ceilings {
     /// What a loop needs. It stays valid as long as the ceilings exist.
     struct Cells: BitwiseCopyable {

@@ -131,7 +131,7 @@ struct SegmentReader {
     private mutating func takeSummary(_ bytes: Slab, _ disk: inout DiskRequests) -> Content? {
         guard let footer else { return nil }
         let end = footer.tableOffset(size: size)
-        // The replica soon reads the entries above its checkpoint. So check their table now, when a scan can replace it.
+        // The replica soon reads the entries above its checkpoint. So check their table while a scan can replace it.
         if let summary = SegmentSummary(endOf: bytes.bytes, footer: footer),
             summary.rows.allSatisfy({ !$0.isEntry || $0.lastOfStretch <= checkpoints[$0.shard] ?? $0.lastOfStretch })
         {

@@ -292,13 +292,12 @@ struct ShardReplay {
             // The log ends before the checkpoint's entry, or has another entry there. So the checkpoint replaces the
             // log.
             if tail.last < start.index { RareEvent.checkpointAheadOfLog.happened() }
-            // A snapshot may come from a leader in a term that is new to this
-            // replica. The replica promised nothing in that term before the snapshot was durable. So it enters the
-            // term, and has no vote in it yet.
+            // A snapshot may come from a leader in a term that is new to this replica. The replica promised nothing in
+            // that term before the snapshot was durable. So it enters the term, and has no vote in it yet.
             //
-            // The replica wrote its own checkpoints only after the log had these
-            // entries on disk. If the log does not have these entries now, votes may be lost too. So the hard state
-            // keeps its lower term. Raft sees that the checkpoint has a later term, and the replica does not vote.
+            // The replica wrote its own checkpoints only after the log had these entries on disk. If the log does not
+            // have these entries now, votes may be lost too. So the hard state keeps its lower term. Raft sees that the
+            // checkpoint has a later term, and the replica does not vote.
             #if SUANPAN_MUTATIONS
                 let isSnapshot = checkpoint.isSnapshot || Mutation.active == .ownCheckpointIsSnapshot
             #else

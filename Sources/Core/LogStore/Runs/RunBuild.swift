@@ -11,6 +11,8 @@ import Wire
 final class RunBuild {
     /// No further step is taken while so many bytes wait for the disk.
     private static let unwrittenLimit = 4 << 20
+    /// One sync of gigabytes at the end would hold up the memtables and the log for seconds.
+    private static let unsyncedLimit = 8 << 20
 
     enum State {
         case writing, finishing, failed
@@ -22,6 +24,7 @@ final class RunBuild {
     private let source: any RunSource
     private let disk: RunDisk
     private var unwritten = 0
+    private var unsynced = 0
     private var error: DiskError?
 
     private var name: RunName { encoder.header.name }
@@ -58,12 +61,17 @@ final class RunBuild {
     private func writeOutput() {
         for (block, bytes) in encoder.output {
             unwritten += bytes.count
+            unsynced += bytes.count
             perform(.write(.runTemporary(name), offset: UInt64(block * RunBlocks.size), [bytes])) {
                 [count = bytes.count] in
                 $0.unwritten -= count
             }
         }
         encoder.output = []
+        if unsynced >= Self.unsyncedLimit {
+            unsynced = 0
+            perform(.sync(.runTemporary(name)))
+        }
     }
 
     private func finish() {

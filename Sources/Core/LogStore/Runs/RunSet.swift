@@ -64,9 +64,10 @@ package final class RunSet {
     var end: Ordinal { position.end }
     /// Whether a run is being written.
     private(set) var isBuilding = false
-    /// Number of memtables, or of runs of one level, that wait to be written or merged.
+    /// The most runs of one level that wait to be merged, or `memtableBacklog` if that is more.
     package private(set) var backlog = 0
-    package var unwrittenCount: Int { unwritten.count }
+    /// The weight of the memtables that wait to be written.
+    package var memtableBacklog: Int { unwritten.count * options.memtableWeight }
     package var count: Int { sound.count }
     package var diskBytes: UInt64 { runs.reduce(0) { $0 + ($1.header?.bytes ?? 0) } }
     package var filterBytes: Int { runs.reduce(0) { $0 + ($1.filter?.byteCount ?? 0) } }
@@ -140,7 +141,7 @@ package final class RunSet {
         }
         .filter { _, name in gaps.contains { $0.overlaps(name.ordinals) } }
         findGroups()
-        backlog = groups.reduce(unwritten.count) { max($0, $1.count * options.fanIn) }
+        backlog = groups.reduce(memtableBacklog) { max($0, $1.count * options.fanIn) }
         findSpans()
     }
 

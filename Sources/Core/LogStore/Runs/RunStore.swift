@@ -16,6 +16,7 @@ package final class RunStore {
         package var fanIn = Limits.runFanIn
         package var levels = Limits.runLevels
         package var filterBits = Limits.filterBits
+        package var memtableWeight = Limits.memtableWeight
         package var scrubPeriod = Limits.scrubPeriod
         package init() {}
     }

@@ -132,11 +132,13 @@ struct RefundBook {
             if self.sum(of: key) == nil { put(key, sum, 0) }
             rows[number(key)]?.key = key
         }
-        guard held.keys.allSatisfy({ sum(of: $0) != nil }) else { throw DecodeError("a reserved refund has no row") }
+        guard held.count(where: { sum(of: $0.key) == nil }) == 0 else {
+            throw DecodeError("a reserved refund has no row")
+        }
     }
 
     func difference(to other: RefundBook) -> String? {
-        if other.held == held, held.keys.allSatisfy({ other.sum(of: $0) == sum(of: $0) }) { return nil }
+        if other.held == held, held.count(where: { other.sum(of: $0.key) != sum(of: $0.key) }) == 0 { return nil }
         return "its \(other.held.count) held refund rows are not those of the replay, which has \(held.count)"
     }
 }

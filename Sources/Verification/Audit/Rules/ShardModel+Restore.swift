@@ -59,7 +59,7 @@ extension ShardModel {
         try restoreWindows(&reader)
         try restoreDays(&reader)
         try restoreReservations(&reader)
-        try products.restore(&reader, reserved: reservations.values.map(\.payment))
+        try products.restore(&reader, reserved: reservations.values.sorted { $0.ordinal < $1.ordinal }.map(\.payment))
         horizon = try reader.take()
         _ = try reader.take(12, "a state's digest and memtable size")
         _ = try reader.take(Int(try reader.take(UInt32.self)) * 8 * openDays.count, "the ceilings")

@@ -190,7 +190,7 @@ final class SimulatedDisk: DiskView {
         return harm.isEmpty ? nil : harm.joined(separator: ", ")
     }
 
-    /// Damages, shortens or removes one of the runs. Most of the keys are in the large ones, so they are hit more often.
+    /// Damages, shortens or removes one of the runs. Most keys are in the large ones, so they are hit more often.
     func damageRun(_ kind: DiskDamage, _ random: inout SeededRandom) -> String? {
         let runs = names.filter { if case .run = $0 { !files[$0]!.settled.isEmpty } else { false } }
         guard !runs.isEmpty else { return nil }

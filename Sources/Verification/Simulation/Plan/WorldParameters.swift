@@ -163,6 +163,8 @@ package struct WorldParameters: Sendable {
         runOptions.fanIn = random.pick([2, 3, 4, 8])
         runOptions.levels = [2: 7, 3: 5, 4: 4][runOptions.fanIn] ?? 3
         runOptions.filterBits = random.pick([1, 4, 20])
+        // One request can fill many of these memtables.
+        runOptions.memtableWeight = 1
         // An id above its ceiling is not compared with the runs, so its collisions there would go unnoticed.
         ceilings = fingerprintMask == .max ? random.pick([1, 4, 64]) : 0
         horizonDelay = .milliseconds(random.pick([0, 0, 100, 1_000]))
