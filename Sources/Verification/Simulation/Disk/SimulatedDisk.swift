@@ -54,6 +54,8 @@ final class SimulatedDisk: DiskView {
         unsyncedNames = []
     }
 
+    func eraseRuns() { for case .run(let name) in names { files[.run(name)] = nil } }
+
     // MARK: Operations
 
     func perform(_ kind: DiskOperation.Kind) -> DiskCompletion.Result {

@@ -295,6 +295,7 @@ extension World {
     private func damage(_ fault: PlannedFault, _ random: inout SeededRandom) {
         guard let victim = victims.randomElement(using: &random) else { return }
         let machine = machines[victim]
+        if fault.kind == .runDamage, fault.number % 4 == 0 { return removeRuns(of: machine) }
         let kind = random.pick(DiskDamage.allCases)
         for _ in 0...random.below(3) {
             let disk = machine.disk
@@ -310,6 +311,16 @@ extension World {
         if machine.isDamaged, random.below(4) > (fault.kind == .damage ? 0 : 2) {
             crash(machine, power: random.oneIn(2), downFor: fault.lasts)
         }
+    }
+
+    /// The node is back at once. So it may win an election before it has fetched its runs.
+    private func removeRuns(of machine: Machine) {
+        crash(machine, power: false, downFor: 1_000)
+        machine.disk.eraseRuns()
+        machine.isDamaged = true
+        strikes(.runDamage)
+        trace.add(.fault, at: now, node: machine.position, 0, "all runs removed")
+        checker.damaged(machine.node)
     }
 
     private func rollingRestart(_ machine: Machine, _ fault: PlannedFault, _ random: inout SeededRandom) {
