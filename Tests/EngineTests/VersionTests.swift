@@ -29,20 +29,20 @@ struct VersionTests {
         var notice = WireWriter()
         notice.u8(0)
         // Schema, version of the directory, windows, two times, and no leaderships or state hashes.
-        notice.u16(10)
+        notice.u16(11)
         notice.u64(0)
         notice.u32(1)
         notice.u32(0)
         notice.u64(0)
         notice.u64(0)
         notice.u32(0)
-        // No links, and nothing about clients.
+        // No links, nothing about clients, and no missing runs.
         notice.u32(0)
-        notice.u16(0)
+        notice.u32(0)
         peer.send(.notice, notice.bytes)
         cluster.settle()
         let refusal = try #require(peer.client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && peer.client.connection == nil)
-        #expect(refusal.message.hasPrefix("node 3 writes entries of schema 10, and node 1 of schema 9"), "\(refusal)")
+        #expect(refusal.message.hasPrefix("node 3 writes entries of schema 11, and node 1 of schema 10"), "\(refusal)")
     }
 }

@@ -20,7 +20,7 @@ struct GoldenBytesTests {
     func shard() {
         var world = RandomWorld(seed: 11)
         for _ in 0..<400 { world.step() }
-        expect(world.driver.ledger.encodeState(), 0x38D6_3860)
+        expect(world.driver.ledger.encodeState(), 0xD720_96F3)
     }
 
     @Test("the state of the directory, and a page of it")

@@ -29,6 +29,18 @@ import Wire
         #expect(entries == (1...last).map { sample($0, 1, salt: salt) }, sourceLocation: sourceLocation)
     }
 
+    /// One of these counts fills the segment, and leaves no room for a closing mark.
+    @Test(arguments: UInt64(1)...16)
+    func theLastEntryOfAnIdleLogIsNoTornTail(count: UInt64) throws {
+        let harness = LogHarness.fresh(segmentBytes: 64 << 10)
+        for index in 1...count { harness.write { $0.append([sample(index, 1)], shard: one) } }
+        let segment = try #require(harness.disk.segmentNumbers.last)
+        harness.closeIdle()
+        let record = try #require(harness.disk.anatomy(segment).entry(one, count))
+        harness.disk.flip(.segment(segment), at: record.payloadOffset + 10)
+        #expect(try harness.recovered(one).raft.lastIndex == LogIndex(count))
+    }
+
     @Test func aFlippedPayloadIsAHoleOfThatEntryAlone() throws {
         let harness = try tenBatches()
         let record = try #require(harness.disk.anatomy().entry(one, 4))

@@ -26,9 +26,9 @@ extension Engine {
     func updateRuns(of shard: ClearingShard) {
         guard !shard.group.lacksState else { return }
         let (group, ledger) = (shard.group, shard.ledger)
-        if group.raft.durableIndex >= shard.logged.nextAt {
-            shard.logged = (shard.logged.next, ledger.memtables[ledger.memtables.count - 1].from, group.applied)
-        }
+        let logged = (shard.logged.next, ledger.memtables[ledger.memtables.count - 1].from, group.applied)
+        // The second condition copies the replica, which an idle shard must not pay for.
+        if logged != shard.logged, group.raft.durableIndex >= shard.logged.nextAt { shard.logged = logged }
         runs.update(ledger, logged: shard.logged.end, now: now)
         shard.areRunsBehind = shard.runBacklog >= Limits.runBacklog
         shard.areMemtablesBehind =

@@ -31,9 +31,13 @@ extension NodeLog {
     /// later start can tell damage in the last batch from an interrupted write.
     package mutating func closeIdle(_ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
-        guard isRunning, staged.isEmpty, batches.isEmpty, roll == .none, active.opening == 0,
-            !batches.isLastClosing, active.fits(bytes: Layout.alignment, records: 0)
+        guard isRunning, staged.isEmpty, batches.isEmpty, roll == .none, active.opening == 0, !batches.isLastClosing
         else { return }
+        // The table of a full segment does the same as the mark.
+        guard active.fits(bytes: Layout.alignment, records: 0) else {
+            roll = .draining
+            return advanceRoll()
+        }
         closeBatch([], taking: 0, flags: WriteBatchHeader.closingFlag)
     }
 
