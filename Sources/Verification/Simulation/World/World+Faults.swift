@@ -313,9 +313,9 @@ extension World {
         }
     }
 
-    /// The node is back at once. So it may win an election before it has fetched its runs.
+    /// All nodes restart, so that this one may win an election before it has fetched its runs.
     private func removeRuns(of machine: Machine) {
-        crash(machine, power: false, downFor: 1_000)
+        for one in machines { crash(one, power: false, downFor: 1_000) }
         machine.disk.eraseRuns()
         machine.isDamaged = true
         strikes(.runDamage)
