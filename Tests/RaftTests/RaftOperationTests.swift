@@ -165,6 +165,18 @@ struct RaftOperationTests {
         #expect(cluster[3].lastIndex == cluster[1].lastIndex && cluster[1].cachedBytes == 0)
     }
 
+    @Test("a follower that does not apply leaves its entries on the disk")
+    func pausedFollower() {
+        let cluster = Self.busy()
+        cluster.paused = [replica(3)]
+        let text = String(repeating: "x", count: Limits.entryCacheBytes / 64)
+        for _ in 0..<100 {
+            cluster.propose(1, text)
+            cluster.settle()
+        }
+        #expect(cluster[3].lastIndex == cluster[1].lastIndex && cluster[3].cachedBytes <= Limits.entryCacheBytes)
+    }
+
     // MARK: - Clocks
 
     @Test("a leader far from its voters' median clock takes no work and transfers leadership")

@@ -31,6 +31,8 @@ final class ReplicaGroup {
     private(set) var nodes: [TestNode]
     /// In flight, in the order of sending.
     var network: [RaftMessage] = []
+    /// These apply nothing.
+    var paused: [ReplicaID] = []
     let seed: UInt64
     let preferred: NodeID?
     /// Sees every effect before it is performed.
@@ -112,6 +114,7 @@ final class ReplicaGroup {
             nodes[position].disk.request(.truncate(from: index), sequence)
         case .persistHardState(let state, let sequence): nodes[position].disk.request(.hardState(state), sequence)
         case .send(let message): network.append(message)
+        case .committed where paused.contains(nodes[position].id): break
         case .committed(let index):
             nodes[position].applied = index
             nodes[position].raft?.applied(through: index)

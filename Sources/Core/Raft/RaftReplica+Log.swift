@@ -162,8 +162,10 @@ extension RaftReplica {
         for follower in followers where follower.state == .probe || follower.state == .replicate {
             matchedByAll = min(matchedByAll, follower.match)
         }
-        // With a hole or without a state, nothing is applied until the repair is done. The disk has durable entries.
-        let isStuck = holeIndex != nil || fence.contains(.noState)
+        // With a hole or without a state, nothing is applied until the repair is done. A follower may also pause. The
+        // disk has durable entries.
+        let isPaused = role != .leader && log.cacheBytes > Limits.entryCacheBytes
+        let isStuck = holeIndex != nil || fence.contains(.noState) || isPaused
         let limit = isStuck ? durability.index : min(applied, durability.index)
         log.trimCache(
             upTo: limit, freely: role == .leader ? matchedByAll : .zero,

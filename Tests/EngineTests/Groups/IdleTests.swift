@@ -15,7 +15,8 @@ struct IdleTests {
             return threadTime() - start
         }
         let (few, many) = (try seconds(shards: 24), try seconds(shards: 240))
-        #expect(many < few * 20, "\(few) s with 24 shards, \(many) s with 240")
+        // A quadratic cost would give 100. A linear one gives more than 10, because only the few fit in the cache.
+        #expect(many < few * 40, "\(few) s with 24 shards, \(many) s with 240")
     }
 
     @Test("do not block the event loop with their checkpoints")

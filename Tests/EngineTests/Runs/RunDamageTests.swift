@@ -211,16 +211,19 @@ struct RunDamageTests {
         #expect(try runs.decide(next)[0].outcome == .accepted)
     }
 
-    @Test("make a follower leave its entries in the log when they are far behind, so that its memory is bounded")
+    @Test("make a follower leave its entries in the log when they are far behind, and it does not get the shard back")
     func followerFarBehind() throws {
         let runs = try RunScenario { $0.runOptions.memtableWeight = Limits.memtableWeight }
-        let (cluster, leader) = (runs.cluster, try runs.leader)
-        let follower = try #require(cluster.machines.first { $0 !== leader })
+        // It is the preferred leader.
+        let (cluster, follower) = (runs.cluster, try runs.leader)
         fillDisk(follower.disk, from: 16)
+        try runs.makeLeader(try #require(cluster.machines.first { $0 !== follower }).node)
         for _ in 0..<20 {
             try runs.fill(16)
             cluster.run(milliseconds: 100)
         }
+        cluster.run(milliseconds: 15_000)
+        #expect(try runs.leader !== follower)
         let memtables = try #require(follower.engine?.metrics.appliedRecords) / 16
         #expect(memtables == Limits.runBacklog / Limits.memtableWeight)
         follower.disk.fault = nil

@@ -201,7 +201,8 @@ extension Engine {
                 .init(shard: $0.shard, term: $0.raft.term, commit: $0.isReady ? $0.commit : nil)
             },
             hashes: groups.all.flatMap(\.stateHashes), links: peers.filter(\.isConnected).map(\.node),
-            lackingRuns: groups.clearing.filter { $0.missingRunRecords > 0 || $0.group.lacksState }.map(\.shard))
+            lackingRuns: groups.clearing
+                .filter { $0.missingRunRecords > 0 || $0.areMemtablesBehind || $0.group.lacksState }.map(\.shard))
     }
 
     private func send(_ notice: NodeNotice, to peer: Peer) {
