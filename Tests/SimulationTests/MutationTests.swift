@@ -25,7 +25,7 @@ struct MutationTests {
             mutation: "repairTruncates", seed: 113,
             foundBy: ["DurableRecords", "Liveness", "LeaderCompleteness", "RecoveryHasCause"]),
         KnownBug(
-            mutation: "cutBelowSynced", seed: 69, foundBy: ["KeptOverRestarts", "NothingGoesBack", "DurableRecords"]),
+            mutation: "cutBelowSynced", seed: 110, foundBy: ["KeptOverRestarts", "NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "applyUncommitted", seed: 1, foundBy: ["CommittedOnQuorum"]),
         KnownBug(mutation: "changeMembershipEarly", seed: 235, foundBy: ["MembershipAfterCommit"]),
         KnownBug(mutation: "trustNewDisk", seed: 3, foundBy: ["NothingGoesBack", "DurableRecords"]),
