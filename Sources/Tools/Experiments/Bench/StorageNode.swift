@@ -62,11 +62,14 @@ struct StorageNode {
         try await require("the next business day") { try await client.openDays(of: ShardID(1)).map(areRight) == true }
     }
 
-    /// Waits until the node has hardly read or written for a second. So it has loaded its filters, and merged its runs.
+    /// Waits until the node has hardly read, written or freed anything for a second. So it has merged its runs, and has
+    /// loaded or returned its filters.
     func awaitQuiet() async throws {
         try await require("a node without work") {
             let before = try await kernelFigure("io", "rchar:") + kernelFigure("io", "wchar:")
+            let memory = try await use().residentBytes
             try await Task.sleep(for: .seconds(1))
+            guard try await use().residentBytes + 2_000_000 > memory else { return false }
             return try await kernelFigure("io", "rchar:") + kernelFigure("io", "wchar:") < before + 2_000_000
         }
     }

@@ -41,7 +41,9 @@ actor StorageRun {
             try await payBesideRepeats()
         }
         try await node.close(day)
-        note("memory after the day has closed, MB", Double(try await node.use().residentBytes / 1_000_000))
+        let memory = try await node.use().residentBytes
+        note("memory after the day has closed, MB", Double(memory / 1_000_000))
+        check(memory <= 1_000_000_000, "the node had \(memory.grouped) bytes of memory after the day had closed")
         if storage.discardsLog { try await refund() } else { try await fetch(on: "a closed day") }
     }
 
