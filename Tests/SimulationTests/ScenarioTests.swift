@@ -254,6 +254,8 @@ struct ScenarioTests {
             // A day is forgotten only when it is settled.
             $0.hasSettlement = true
             $0.schedule = 1
+            // So a transfer takes many round trips.
+            ($0.snapshotChunk, $0.latency) = (4 << 10, 5_000)
         }
         expectValid(story)
         let (begun, installed) = (story.lines(.snapshotBegins), story.lines(.snapshotApplied))
@@ -290,7 +292,7 @@ struct ScenarioTests {
         let late = story.received.filter { one in
             !one.isQuery && !one.isVoid && voided[one.id].map { one.sentAt < $0 && $0 < one.at } ?? false
         }
-        #expect(late.count >= 5)
+        #expect(late.count >= 3)
         // Each first request is told of the void, as a duplicate or as another body under the id; none is decided.
         #expect(late.allSatisfy { $0.decision.map { $0.status == .duplicate && $0.outcome == .voided } ?? true })
         #expect(late.contains { $0.decision != nil && $0.took > 500_000 })

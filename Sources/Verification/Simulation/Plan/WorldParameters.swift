@@ -24,7 +24,7 @@ package struct WorldParameters: Sendable {
     // Time, in microseconds
     var tick: UInt64 = 4_000
     var iteration: UInt64 = 100
-    var latency: UInt64 = 300
+    package var latency: UInt64 = 300
     var jitter: UInt64 = 300
     var syncLatency: UInt64 = 500
     /// The wall clock at the start, in minutes after midnight in the calendar's time zone.
@@ -33,7 +33,7 @@ package struct WorldParameters: Sendable {
     // Log and ledger
     var segmentBytes = 1 << 20
     var checkpointBytes = 256 << 10
-    var snapshotChunk = 64 << 10
+    package var snapshotChunk = 64 << 10
     var checkpointLagSegments: UInt64 = 4
     var fingerprintMask = UInt64.max
     var retainedClosedDays = 2
