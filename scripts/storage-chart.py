@@ -46,7 +46,7 @@ def panel(left, title, curves):
         line = " ".join(f"{x:.1f},{y:.1f}" for x, y in points)
         yield f'<polyline points="{line}" fill="none" stroke="{colour}" stroke-width="2"/>'
         yield from (f'<circle cx="{x:.1f}" cy="{y:.1f}" r="2.5" fill="{colour}"/>' for x, y in points)
-        x, y = points[-1]
+        x, y = points[-1][0], min(y for _, y in points[-3:])
         anchor, shift = ("start", 6) if x < left + WIDTH / 2 else ("end", 0)
         yield text(x + shift, y - 8, name, anchor, f' fill="{colour}" font-weight="600"')
 

@@ -22,7 +22,7 @@ struct MutationTests {
         KnownBug(mutation: "trimUncommitted", seed: 10, foundBy: ["EqualStates", "LedgerModel"]),
         KnownBug(mutation: "forgetVote", seed: 1, foundBy: ["VoteOnce"]),
         KnownBug(
-            mutation: "repairTruncates", seed: 403,
+            mutation: "repairTruncates", seed: 758,
             foundBy: ["DurableRecords", "Liveness", "LeaderCompleteness", "RecoveryHasCause"]),
         KnownBug(
             mutation: "cutBelowSynced", seed: 110, foundBy: ["KeptOverRestarts", "NothingGoesBack", "DurableRecords"]),

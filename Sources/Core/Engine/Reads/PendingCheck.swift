@@ -97,7 +97,8 @@ final class PendingCheck {
         guard let (slot, record) = open.popFirst(), ordinals.popFirst() != nil else { return }
         var decision = decisions[slot]
         let maySee = sender?.mayLearn(of: original.instruction, by: record) == true
-        if status == .chooseAnotherSequence || kind == .fetch && !maySee {
+        // A decoy may have the requested id by chance, if it is a record that decided nothing.
+        if status == .chooseAnotherSequence || isDecoy || kind == .fetch && !maySee {
             // The requested id was never decided, because the record has another one. Or it must look like that.
             decision.statusCode = (kind == .submit ? status : .notFound).rawValue
             (decision.outcomeCode, decision.index) = (Outcome.unsupported.rawValue, entry.rawValue)
