@@ -125,6 +125,16 @@ struct FetchTests {
         #expect(leader.engine?.inspectResources().originalReads == 0 && !leader.has(.originalUnreadable))
     }
 
+    /// The day has no other record, so the creditor's fetch reads this one to take its time.
+    @Test("does not take a response that has decided nothing for the payment")
+    func decoyWithTheSameID() throws {
+        let stray = debit(1).withAuthorisation(timeout: 6_000).accepting
+        _ = try decide(stray, as: .notReserved)
+        for holder in [creditor, debtor, stranger] {
+            #expect(try fetch(stray.id, as: holder).decision.status == .notFound)
+        }
+    }
+
     // MARK: - Leaders, days and disks
 
     @Test("needs a leader that a quorum confirms")
