@@ -1,4 +1,5 @@
 import ClearingModel
+import Foundation
 import Glibc
 import LogStore
 import Node
@@ -135,8 +136,7 @@ struct DiskThreadsTests {
             let read = disk.perform(.read(.segment(number), offset: 0, count: 1))
             #expect(read.bytes == [UInt8(truncatingIfNeeded: number)])
         }
-        let open = try #require(Self.openDescriptors())
-        #expect(open < 250)
+        #expect((1..<250).contains(openFiles))
     }
 
     @Test func aRunIsWrittenOnItsOwnLaneAndListedByItsName() throws {
@@ -185,12 +185,13 @@ struct DiskThreadsTests {
         #expect(written == written.sorted())
     }
 
-    private static func openDescriptors() -> Int? {
-        guard let stream = opendir("/proc/self/fd") else { return nil }
-        defer { closedir(stream) }
-        var count = 0
-        while readdir(stream) != nil { count += 1 }
-        return count
+    /// Number of descriptors of files in this test's directory. Other tests in this process have files and sockets too.
+    private var openFiles: Int {
+        let files = FileManager.default
+        let name = temporary.path.split(separator: "/").last ?? ""
+        return ((try? files.contentsOfDirectory(atPath: "/proc/self/fd")) ?? []).count { descriptor in
+            (try? files.destinationOfSymbolicLink(atPath: "/proc/self/fd/\(descriptor)"))?.contains("/\(name)/") == true
+        }
     }
 }
 

@@ -342,6 +342,28 @@ import Wire
         }
     }
 
+    /// The cache holds one table here. A repaired entry is in another old segment than its neighbours.
+    @Test func aReadThatNeedsMoreTablesThanTheCacheHoldsEnds() throws {
+        let harness = LogHarness.fresh(segmentBytes: 64 << 10)
+        let entries = (1...150).map { ledgerEntry($0, 1, records: 40, ordinal: ($0 - 1) * 40) }
+        for (number, entry) in entries.enumerated() {
+            harness.write { $0.append([entry], shard: one) }
+            if [30, 55, 80].contains(number) { harness.write { $0.appendRepair([entries[number / 10]], shard: one) } }
+        }
+        func events() throws -> [LogEvent] {
+            try #require((0..<50).contains { _ in !harness.step() }, "the read begins again for ever")
+            return harness.takeEvents()
+        }
+        for (number, entry) in entries.prefix(12).enumerated() {
+            let ordinal = UInt64(number) * 40 + 7
+            let token = harness.requestRecords(one, [ordinal])
+            #expect(try events().records(token).map(\.instruction) == [instruction(ordinal)])
+            harness.log.read(
+                shard: one, from: Ordinal(ordinal), maxBytes: 1, token: 0, ops: &harness.ops, events: &harness.events)
+            #expect(try events().contains { if case .entries(0, [entry]) = $0 { true } else { false } })
+        }
+    }
+
     @Test func aRecordIsReadBeforeItsEntryIsWritten() throws {
         let harness = LogHarness.fresh()
         harness.log.append([ledgerEntry(1, 1, records: 5, ordinal: 0)], shard: one)

@@ -66,7 +66,7 @@ package final class IndexPartition {
     private var pagesUsedInLastChunk = 0
     private var directoryEntries = regionCount
     /// Nobody needs the final slots below this ordinal any more.
-    package var floor = Ordinal.zero
+    @exclusivity(unchecked) package var floor = Ordinal.zero
     /// `lookAhead` stores a result here. Without a result, the compiler would remove its memory reads.
     private var touched: UInt64 = 0
 

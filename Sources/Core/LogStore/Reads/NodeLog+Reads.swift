@@ -79,7 +79,7 @@ extension NodeLog {
             let isHole = from > logs[slot].written.start.index && from <= logs[slot].written.last
             return events.append(.readFailed(token: read.token, isHole ? .damaged : .notFound))
         }
-        guard let table = segments.use(extent.segment) else { return wait(read, for: extent.segment) }
+        guard let table = table(of: extent, for: read) else { return wait(read, for: extent.segment) }
         var parts: [ReadJob.Part] = []
         var bytes = 0
         var index = from
@@ -103,7 +103,7 @@ extension NodeLog {
         var found = staged.entry(of: read.shard, with: ordinal)?.index
         var later = logs[slot].index.first(after: ordinal) ?? staged.first(of: read.shard, after: ordinal)
         for extent in logs[slot].index.candidates(ordinal) where found == nil {
-            guard let table = segments.use(extent.segment) else { return wait(read, for: extent.segment) }
+            guard let table = table(of: extent, for: read) else { return wait(read, for: extent.segment) }
             found = table.find(slot: slot, ordinal: ordinal, in: extent)?.index
             // Damage may have removed the payment from the front of this extent.
             later = table.first(slot: slot, after: ordinal, in: extent) ?? later
@@ -178,7 +178,7 @@ extension NodeLog {
         }
         for extent in logs[slot].index.candidates(ordinal) {
             var found = read.searched?.segment == extent.segment ? read.searched?.ref : nil
-            if let table = segments.use(extent.segment) {
+            if let table = table(of: extent, for: read) {
                 found = table.find(slot: slot, ordinal: ordinal, in: extent)
             } else if found == nil {
                 return search(ordinal, in: extent, for: read)

@@ -3,6 +3,11 @@ import Wire
 
 /// Reads that wait for the table of an older segment, or for a search in it.
 extension NodeLog {
+    /// The table of an extent's segment, if the cache or the read has it.
+    mutating func table(of extent: Extent, for read: ReadRequest) -> SegmentTable? {
+        segments.use(extent.segment) ?? read.tables[extent.segment]
+    }
+
     /// Keeps a read until the segment's table is in memory. The first waiting read starts the loading of the table.
     mutating func wait(_ read: ReadRequest, for segment: UInt64) {
         if reads.wait(read, for: LogAddress(segment: segment, offset: 0)) {
@@ -25,7 +30,10 @@ extension NodeLog {
         guard segments.keepTable(of: segment, result) || segments.info(of: segment) == nil else {
             return tableLost(segment, result, &events)
         }
-        for read in reads.stopWaiting(for: LogAddress(segment: segment, offset: 0)) { start(read, &events) }
+        for var read in reads.stopWaiting(for: LogAddress(segment: segment, offset: 0)) {
+            read.tables[segment] = segments.use(segment)
+            start(read, &events)
+        }
     }
 
     /// Looks for a payment in a table that is not in memory. Then starts the read again.

@@ -16,6 +16,8 @@ struct ReadRequest {
     var token: UInt64
     /// Where a `TableSearch` has looked for the first payment, and the entry that it found. A read searches only once.
     var searched: (segment: UInt64, ref: EntryRef?)?
+    /// The tables for which this read has waited, by segment. After repairs, it may need more than the cache holds.
+    var tables: [UInt64: SegmentTable] = [:]
 }
 
 /// A read that is in flight. Its parts complete one by one.

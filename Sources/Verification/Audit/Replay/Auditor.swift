@@ -114,9 +114,10 @@ package enum Auditor {
         } else if !model.closedDays.contains(day.rawValue) {
             findings.unchecked("\(shard.log.name): the replayed entries do not have day \(day)")
         }
-        findings.report.leftOut.append(
-            "\(shard.log.name): all but the entries \(shard.start + 1) to \(shard.index) of \(shard.log.through), and "
-                + "the runs that these do not need")
+        var parts = shard.start > 0 ? ["the entries up to \(shard.start)"] : []
+        if shard.index < shard.log.through { parts.append("the entries after \(shard.index)") }
+        parts.append("the runs that this day does not need")
+        findings.report.leftOut.append("\(shard.log.name): " + parts.joined(separator: "; "))
     }
 
     private static func sum(_ replay: Replay, _ scope: AuditScope, _ findings: Findings) {
