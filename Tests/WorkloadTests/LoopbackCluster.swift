@@ -12,8 +12,9 @@ final class LoopbackCluster {
     let authority: CertificateAuthority
     private let group: MultiThreadedEventLoopGroup
 
-    /// What all nodes counted.
+    /// What all nodes counted, and share.
     final class Counts: Sendable {
+        fileprivate let feeds = Feeds()
         let submits = Atomic<Int>(0)
         let refunds = Atomic<Int>(0)
         let subscriber = Mutex<NIOLoopBound<SecureConnection>?>(nil)
@@ -105,6 +106,16 @@ final class LoopbackCluster {
     }
 }
 
+/// The notifications of all nodes. On a busy machine, a client takes a node for silent and goes to another one. It must
+/// miss nothing then. Only the one event loop of the nodes uses this.
+private final class Feeds: @unchecked Sendable {
+    var listeners: [(connection: SecureConnection, request: UInt64, shard: ShardID)] = []
+    /// The lines of each frame. The cursor after a frame is its position plus 2.
+    var frames: [ShardID: [[UInt8]]] = [:]
+
+    func end(of shard: ShardID) -> Ordinal { Ordinal(UInt64(frames[shard, default: []].count) + 1) }
+}
+
 /// One node.
 private final class Server: SecureConnectionDelegate {
     let node: NodeID
@@ -119,7 +130,7 @@ private final class Server: SecureConnectionDelegate {
     var decided: [TransactionID: Decision] = [:]
     /// Payments that a note has named.
     var successors: Set<TransactionID> = []
-    var listeners: [(connection: SecureConnection, request: UInt64, shard: ShardID)] = []
+    var feeds: Feeds { counts.feeds }
 
     init(
         node: NodeID, context: TLSContext, behaviour: LoopbackCluster.Behaviour, counts: LoopbackCluster.Counts
@@ -141,7 +152,7 @@ private final class Server: SecureConnectionDelegate {
     func connectionInputEnded(_ connection: SecureConnection) { connection.close() }
     func connectionClosed(_ connection: SecureConnection, reason: ConnectionEnd) {
         decoders[ObjectIdentifier(connection)] = nil
-        listeners.removeAll { $0.connection === connection }
+        feeds.listeners.removeAll { $0.connection === connection }
     }
 
     func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
@@ -201,15 +212,21 @@ private final class Server: SecureConnectionDelegate {
             }
             askBanks(submit, decisions)
         case .subscribe:
-            let shard = (try? Subscribe.decode(body))!.shard
-            listeners.append((connection, header.request, shard))
+            let subscription = (try? Subscribe.decode(body))!
+            let shard = subscription.shard
+            feeds.listeners.append((connection, header.request, shard))
+            for (next, lines) in zip((2...).lazy.map { Ordinal($0) }, feeds.frames[shard] ?? [])
+            where next > subscription.next {
+                FeedFrame.encode(request: header.request, shard: shard, next: next, lines: lines, into: &writer)
+            }
+            let end = feeds.end(of: shard)
             for _ in 0..<behaviour.backlog {
                 let lines = [UInt8](repeating: 0, count: FeedFrame.maximumLines * FeedLine.size)
-                FeedFrame.encode(request: header.request, shard: shard, next: Ordinal(1), lines: lines, into: &writer)
+                FeedFrame.encode(request: header.request, shard: shard, next: end, lines: lines, into: &writer)
                 let subscriber = NIOLoopBound(connection, eventLoop: connectionLoop(connection))
                 counts.subscriber.withLock { $0 = subscriber }
             }
-            FeedFrame.encode(request: header.request, shard: shard, next: Ordinal(1), lines: [], into: &writer)
+            FeedFrame.encode(request: header.request, shard: shard, next: end, lines: [], into: &writer)
         case .query:
             let query = (try? Query.decode(body))!
             let answers = query.ids.map { id in
@@ -259,9 +276,11 @@ private final class Server: SecureConnectionDelegate {
     private func tell(_ lines: [FeedLine], of shard: ShardID) {
         for line in lines { decided[line.payment.id]?.outcomeCode = line.decision.outcomeCode }
         let bytes = lines.withUnsafeBytes { Array($0) }
-        for listener in listeners where listener.shard == shard {
+        feeds.frames[shard, default: []].append(bytes)
+        let end = feeds.end(of: shard)
+        for listener in feeds.listeners where listener.shard == shard {
             var writer = WireWriter()
-            FeedFrame.encode(request: listener.request, shard: shard, next: Ordinal(1), lines: bytes, into: &writer)
+            FeedFrame.encode(request: listener.request, shard: shard, next: end, lines: bytes, into: &writer)
             listener.connection.send([.bytes(writer.bytes)])
             listener.connection.flush()
         }

@@ -125,8 +125,9 @@ final class SimulatedClient {
                 at: world.now + delay)
         case .close(let connection): close(Int(connection.rawValue), in: world)
         case .connectionRefused(_, let refusal):
-            // If all machines have slept for days meanwhile, the client's hello came days too late.
-            if let sleptAt = world.sleptAt, world.now - sleptAt < 1_000_000 { return }
+            // If all machines have slept for days meanwhile, the client's hello came days too late. A node looks for
+            // that once a second, and a slow link delays its refusal by up to three more.
+            if let sleptAt = world.sleptAt, world.now - sleptAt < 5_000_000 { return }
             world.fail("ClientIsWelcome", "no node refuses a correct client", refusal.message)
         }
     }
