@@ -79,8 +79,9 @@ let package = Package(
         library("Core/Ledger", ["Wire"]),
         library("Core/Meters", ["Wire"]),
         library("Core/Raft", ["Wire", "DequeModule"]),
+        library("Core/Growth", ["Wire"]),
         library("Core/LogStore", ["Ledger", "Raft"]),
-        library("Core/Engine", ["LogStore", "Meters"]),
+        library("Core/Engine", ["Growth", "LogStore", "Meters"]),
 
         systemLibrary("Server/COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
         .target(name: "CPlatform", path: "Sources/Server/CPlatform"),
@@ -127,7 +128,7 @@ let package = Package(
         library(
             "Tools/LocalCluster",
             [
-                "Codes", "CommandSupport", "FX", "Faults", "HTTP", "LogStore", "Settlement", "SuanpanClient",
+                "Codes", "CommandSupport", "FX", "Faults", "Growth", "HTTP", "LogStore", "Settlement", "SuanpanClient",
                 "AsyncAlgorithms", "ServiceLifecycle", "Subprocess", "SystemPackage",
             ]),
         library("Tools/Admin", ["LocalCluster"]),

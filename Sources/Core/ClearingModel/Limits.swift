@@ -70,6 +70,12 @@ public enum Limits {
     public static let maximumNodes = 64
     public static let maximumShards = 256
     public static let maximumReplicas = 7
+    /// Voters and learners of a shard. While a replica moves, the shard has one member more.
+    public static let maximumMembers = maximumReplicas + 1
+    /// The ids that a cluster may have had in its life. The map keeps the last incarnation of each.
+    public static let maximumNodeIDs = 4_096
+    /// How often a node reports its replicas to its peers, and a leader compares its members with the map.
+    public static let reportInterval = MonotonicTime.Span.milliseconds(250)
     /// How long a message may take from one city to another, in milliseconds, if the topology file sets it. With more,
     /// votes would come back after the next election has begun.
     public static let cityDistance: ClosedRange<UInt32> = 1...100

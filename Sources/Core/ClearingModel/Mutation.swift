@@ -96,6 +96,12 @@
         case noFactFromMemory
         /// The ids of a closed day are searched only in the runs.
         case closedDayDropsUnsealedSlots
+        /// A learner replaces a live voter before it has the old entries.
+        case promoteBeforeBackfill
+        /// A removed replica forgets its term and its log.
+        case removalForgetsLog
+        /// A rebalance also makes moves that gain nothing.
+        case balanceWithoutGain
 
         /// The bug that this process contains. Set it once, before anything else runs.
         nonisolated(unsafe) public static var active: Mutation?

@@ -58,8 +58,18 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case snapshotInstalled
     /// A snapshot became useless because the log received the same entries in the meantime.
     case snapshotOvertaken
-    /// The new replica of a node has replaced the old one and votes.
-    case replicaReplaced
+    /// A learner has become a voter.
+    case learnerPromoted
+    /// The planner has moved a replica to another node.
+    case replicaMoved
+    /// A node has deleted the state of a replica that is no member any more.
+    case replicaRemoved
+    /// A removed replica has gone on with its log, because the map wants it again.
+    case removedReplicaReturned
+    /// A node on an empty disk has got an incarnation.
+    case nodeAdmitted
+    /// A decommissioned node has left the map.
+    case nodeDropped
     // Ledger
     case fingerprintCollision
     /// The record of a duplicate was read from a peer, because this node does not have it.

@@ -38,7 +38,7 @@ public struct Placement: Hashable, Sendable {
     public var preferredLeader: NodeID { nodes[0] }
 }
 
-/// The cluster as it was made: nodes, groups, placement and routing. Nodes and clients read the same file.
+/// Nodes, groups, placement and routing: of a topology file, or of a `ClusterMap`.
 public struct ClusterTopology: Hashable, Sendable {
     public var cluster: ClusterID
     /// In ascending order of ids.
@@ -47,10 +47,9 @@ public struct ClusterTopology: Hashable, Sendable {
     public var placements: [Placement]
     public var slots: SlotMap
     public var calendar: ClearingCalendar
-    /// Number of closed business days whose payments the nodes keep. It never changes. Clients do not need it, so a
-    /// `clusterReply` does not contain it.
+    /// Number of closed business days whose payments the nodes keep. It never changes.
     public var retainedDays: Int
-    /// Simulated latencies between cities, for nodes that are not really there. Clients do not get it.
+    /// Simulated latencies between cities, for nodes that are not really there.
     public var distances: [CityDistance]
 
     public init(
@@ -118,14 +117,13 @@ public struct TooManyParticipants: Error, Hashable, Sendable, CustomStringConver
 extension ClusterTopology {
     /// The node with the most clearing shards, and their number.
     private var fullest: (node: NodeID, shards: Int) {
-        let counts = nodes.map { node in
-            (node: node.id, shards: placements.count { !$0.shard.isDirectory && $0.nodes.contains(node.id) })
-        }
+        let held = placements.dropFirst().flatMap(\.nodes)
+        let counts = Set(held).sorted().map { node in (node: node, shards: held.count { $0 == node }) }
         return counts.max { $0.shards < $1.shards } ?? (NodeID(0), 0)
     }
 
     /// The largest number of participants in the directory (`Limits.maximumAccounts`). It is a rule of the directory's
-    /// ledger, so it must never change: all replicas have to refuse the same changes.
+    /// ledger, so it must never change: a cluster uses that of `ClusterMap.fixed`.
     public var maximumParticipants: Int {
         min(Limits.maximumParticipants, Limits.maximumAccounts / max(1, fullest.shards))
     }

@@ -31,6 +31,8 @@ public struct Hello: ClientMessage, Hashable {
         case peer = 1
         /// A node that serves a client.
         case node = 2
+        /// A node that lacks an incarnation or a map. It serves only `FoundRequest`.
+        case newcomer = 3
     }
 
     /// The protocol versions that the sender supports. Both sides use the highest one that both support.
@@ -38,16 +40,20 @@ public struct Hello: ClientMessage, Hashable {
     public var maximumVersion = UInt16(FrameHeader.version)
     public var cluster: ClusterID
     public var side: Side
-    /// The replica identity of the sending node; `nil` if the sender is a client.
+    /// The replica identity of the sending node; `nil` for a client, and for a newcomer on an empty disk.
     public var replica: ReplicaID?
     /// Name and version of the program, for logs. Any text is allowed.
     public var name: String
-    /// Of the sender's topology. A node must send it to a peer. A client that has a topology file should send it.
+    /// The number of the sender's map; 0 = it has none, or is a client.
+    public var mapNumber: UInt64
+    /// Of what is fixed in the sender's map. A node must send it to a peer. A client that has a topology file should send it.
     public var digest: TopologyDigest?
 
     public init(
-        cluster: ClusterID, side: Side, replica: ReplicaID? = nil, name: String, digest: TopologyDigest? = nil
+        cluster: ClusterID, side: Side, replica: ReplicaID? = nil, name: String, mapNumber: UInt64 = 0,
+        digest: TopologyDigest? = nil
     ) {
+        self.mapNumber = mapNumber
         self.digest = digest
         self.cluster = cluster
         self.side = side
@@ -81,10 +87,13 @@ public struct Hello: ClientMessage, Hashable {
         if let node, let incarnation { replica = ReplicaID(node: node, incarnation: incarnation) }
         if side == .client {
             try coder.check(node == nil && incarnation == nil, "hello node of a client", node?.rawValue ?? 0)
-        } else {
+        } else if side != .newcomer {
             try coder.check(replica != nil, "hello incarnation", incarnation?.rawValue ?? 0)
         }
         try coder.field(&name)
+        // Another version may have other fields from here on, and must still learn why it is refused.
+        guard !coder.isReading || versionError == nil else { return }
+        try coder.field(&mapNumber)
         if var digest { try coder.field(&digest) }
     }
 
@@ -92,7 +101,6 @@ public struct Hello: ClientMessage, Hashable {
         self = .blank
         try fields(&reader)
         if versionError != nil {
-            // Another version may have other fields here, and must still learn why it is refused.
             _ = try reader.raw(reader.left)
         } else if reader.left > 0 {
             digest = try TopologyDigest(decoding: &reader)

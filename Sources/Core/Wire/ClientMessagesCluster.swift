@@ -113,26 +113,28 @@ public struct GroupStatus: WireStruct, Hashable {
     }
 }
 
-/// The topology, with which a client finds the shard of every payment, and the groups as the replying node sees them.
+/// The map, with which a client finds the shard of every payment, and the groups as the replying node sees them.
 public struct ClusterReply: ClientMessage, Hashable {
     public static let frameType = FrameType.clusterReply
 
     /// The replica identity of the replying node.
     public var replica: ReplicaID
-    public var topology: ClusterTopology
+    public var map: ClusterMap
     public var groups: [GroupStatus]
 
-    public init(replica: ReplicaID, topology: ClusterTopology, groups: [GroupStatus]) {
+    public var topology: ClusterTopology { map.topology }
+
+    public init(replica: ReplicaID, map: ClusterMap, groups: [GroupStatus]) {
         self.replica = replica
-        self.topology = topology
+        self.map = map
         self.groups = groups
     }
 
-    public static let blank = ClusterReply(replica: .blank, topology: .blank, groups: [])
+    public static let blank = ClusterReply(replica: .blank, map: .blank, groups: [])
 
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&replica)
-        try coder.field(&topology)
+        try coder.field(&map)
         try coder.list(&groups, countAs: UInt16.self, "group count", atMost: topology.placements.count)
         for group in groups {
             try coder.check(topology.placement(of: group.shard) != nil, "group shard", group.shard.rawValue)

@@ -6,8 +6,6 @@ public enum Operation: Hashable, Sendable {
     case transferLeadership(shard: ShardID, to: NodeID?)
     /// Unsafe recovery of a shard that has lost its quorum for good. This node's replica becomes the only voter.
     case recoverShard(ShardID)
-    /// Replaces a node's replica on an earlier disk by `with`, which becomes a learner first, and then a voter.
-    case replaceReplica(shard: ShardID, with: ReplicaID)
     /// Restarts the credit stream from one shard to another, after one of the two has lost entries. The destination
     /// then corrects what it has credited. Only the leader of the source does this.
     ///
@@ -21,7 +19,7 @@ public enum Operation: Hashable, Sendable {
     /// The group that the operation changes.
     public var shard: ShardID {
         switch self {
-        case .transferLeadership(let shard, _), .replaceReplica(let shard, _), .recoverShard(let shard),
+        case .transferLeadership(let shard, _), .recoverShard(let shard),
             .restartCredits(let shard, _, _), .confirmDate(let shard, _):
             shard
         }
@@ -63,8 +61,6 @@ public struct OperateReply: ClientMessage, Hashable {
         case started = 1
         case unknownShard = 3
         case unknownNode = 4
-        /// Another membership change of the same group is not finished yet.
-        case busy = 5
         /// The rules of Raft do not allow the operation now. `message` says which rule.
         case notNow = 6
     }
@@ -92,10 +88,6 @@ extension Operation: WireValue {
             writer.u8(1)
             writer.id(shard)
             writer.u32(to?.rawValue ?? 0)
-        case .replaceReplica(let shard, let replica):
-            writer.u8(2)
-            writer.id(shard)
-            replica.encode(into: &writer)
         case .recoverShard(let shard):
             writer.u8(5)
             writer.id(shard)
@@ -117,7 +109,6 @@ extension Operation: WireValue {
         case 1:
             let (shard, node): (ShardID, NodeID) = (try reader.id(), try reader.id())
             self = .transferLeadership(shard: shard, to: node == .zero ? nil : node)
-        case 2: self = .replaceReplica(shard: try reader.id(), with: try ReplicaID(decoding: &reader))
         case 5: self = .recoverShard(try reader.id())
         case 6: self = .restartCredits(source: try reader.id(), destination: try reader.id())
         case 7: self = .restartCredits(source: try reader.id(), destination: try reader.id(), ticket: try reader.u64())

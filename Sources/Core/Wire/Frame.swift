@@ -31,6 +31,14 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case reportReply = 36
     case fetch = 37
     case fetchReply = 38
+    case found = 39
+    case foundReply = 40
+    case mapEdit = 41
+    case mapEditReply = 42
+    case census = 43
+    case censusReply = 44
+    case node = 45
+    case nodeReply = 46
     // Between nodes
     case raft = 64
     case creditBatch = 65
@@ -48,13 +56,17 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case runListReply = 78
     case runRequest = 79
     case runReply = 80
+    case clusterMap = 81
+    case admission = 82
+    case nodeReport = 83
+    case removal = 84
 }
 
 /// The first 16 bytes of every frame: length of the whole frame (32), type (8), protocol version (8), zero (16),
 /// request id (64). A reply has the request id of its request.
 public struct FrameHeader: Hashable, Sendable {
     public static let size = 16
-    public static let version: UInt8 = 4
+    public static let version: UInt8 = 5
 
     public var length: Int
     public var type: FrameType

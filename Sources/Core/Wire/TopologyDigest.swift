@@ -1,19 +1,25 @@
 import ClearingModel
 
-/// Everything in a topology that must never change, except the cluster's id: one number for each key of the file.
+/// Everything in a map that never changes, except the cluster's id: one number for each key of the topology file.
 ///
 /// These keys decide which shard gets an id, how an entry is applied, and which nodes vote first. Nodes that disagree
-/// on one of them would build different ledgers from the same log. Addresses, ports, cities and latencies may change.
+/// on one of them would build different ledgers from the same log. The placements are the first ones.
 public struct TopologyDigest: WireValue, Hashable {
     /// In the order of the bytes. The placements also give `replicas`, and the room for participants.
     public enum Key: String, CaseIterable, Sendable {
         case shards, placements, pins, slots, zoneOffsetMinutes, nextDayOpens, previousDayCloses, retainedDays
+        case founding
+
+        /// The keys by which a client finds a payment's shard and day. Its file may differ in the others.
+        public static let routing = allCases.filter { ![.placements, .retainedDays, .founding].contains($0) }
     }
 
     /// One for each key: its value, or the CRC-32C of a list.
     private var numbers: [UInt32]
 
-    public init(_ topology: ClusterTopology) {
+    public init(_ map: ClusterMap) { self.init(map.fixed, founding: map.founding) }
+
+    public init(_ topology: ClusterTopology, founding: UInt64 = 0) {
         func checksum<Item>(_ list: [Item], _ write: (Item, inout WireWriter) -> Void) -> UInt32 {
             var writer = WireWriter()
             for item in list { write(item, &writer) }
@@ -33,13 +39,14 @@ public struct TopologyDigest: WireValue, Hashable {
             case .nextDayOpens: UInt32(topology.calendar.nextDayOpens)
             case .previousDayCloses: UInt32(topology.calendar.previousDayCloses)
             case .retainedDays: UInt32(topology.retainedDays)
+            case .founding: checksum([founding]) { $1.u64($0) }
             }
         }
     }
 
     /// Names the keys that differ, as in `'pins', 'slots'`; `nil` = none does.
-    public func difference(from other: TopologyDigest, ignoring ignored: Key? = nil) -> String? {
-        let keys = zip(Key.allCases, zip(numbers, other.numbers)).filter { $0 != ignored && $1.0 != $1.1 }
+    public func difference(from other: TopologyDigest, in compared: [Key] = Key.allCases) -> String? {
+        let keys = zip(Key.allCases, zip(numbers, other.numbers)).filter { compared.contains($0) && $1.0 != $1.1 }
         return keys.isEmpty ? nil : keys.map { "'\($0.0.rawValue)'" }.joined(separator: ", ")
     }
 

@@ -1,0 +1,67 @@
+/// Which nodes a cluster has, and where its replicas belong (docs/internals/decisions/0035-cluster-map.md).
+///
+/// The directory's log has every map. Each node keeps the newest one that it knows in a file, so payments and restarts
+/// need no directory. The map says what is wanted. Only a shard's own log says who its members are.
+public struct ClusterMap: Hashable, Sendable {
+    public static let usualDeadAfterSeconds: UInt32 = 600
+    public static let deadAfterRange: ClosedRange<UInt32> = 1...30 * 86_400
+
+    /// 1 for the first map, and one more with each change.
+    public var number: UInt64 = 1
+    /// The random number of the `cluster init` that founded the cluster. Nodes of two foundings refuse each other.
+    public var founding: UInt64
+    /// How many changes operators have made. An edit names it, so the second of two operators is refused.
+    public var edits: UInt64 = 0
+    /// Its nodes and placements change. The rest never does.
+    public var topology: ClusterTopology
+    /// They give each shard its first members, and the directory its room for participants.
+    public var firstPlacements: [Placement]
+    /// The last incarnation that each node was given, in ascending order. Dropped nodes stay here.
+    public var incarnations: [ReplicaID]
+    /// The nodes that are being decommissioned, in ascending order.
+    public var leaving: [NodeID] = []
+    /// A node that nobody has heard for this long loses its replicas, if other nodes have a place for them.
+    public var deadAfterSeconds = usualDeadAfterSeconds
+    /// An operator has requested a rebalance, and it is not finished.
+    public var wantsRebalance = false
+
+    /// The first map of a cluster.
+    public init(_ topology: ClusterTopology, founding: UInt64) {
+        self.founding = founding
+        self.topology = topology
+        firstPlacements = topology.placements
+        incarnations = topology.nodes.map { ReplicaID(node: $0.id, incarnation: .first) }
+    }
+
+    /// The topology with the first placements. Its digest and its room for participants never change.
+    public var fixed: ClusterTopology {
+        var fixed = topology
+        fixed.placements = firstPlacements
+        return fixed
+    }
+
+    public var deadAfter: MonotonicTime.Span { .seconds(UInt64(deadAfterSeconds)) }
+
+    /// The nodes that should have a replica of a shard, the preferred leader first. Empty for an unknown shard.
+    public func wanted(_ shard: ShardID) -> [NodeID] { topology.placement(of: shard)?.nodes ?? [] }
+
+    /// The shards of which a node should have a replica, in ascending order.
+    public func shards(of node: NodeID) -> [ShardID] {
+        topology.placements.filter { $0.nodes.contains(node) }.map(\.shard)
+    }
+
+    /// The last incarnation that a node was given; 0 = none.
+    public func incarnation(of node: NodeID) -> Incarnation {
+        incarnations.first { $0.node == node }?.incarnation ?? .zero
+    }
+
+    /// Notes that a node was given this incarnation.
+    public mutating func give(_ replica: ReplicaID) {
+        incarnations = (incarnations.filter { $0.node != replica.node } + [replica]).sorted()
+    }
+}
+
+extension Incarnation {
+    /// That of a node's first disk.
+    public static let first = Incarnation(1)
+}

@@ -1,0 +1,52 @@
+import ClearingModel
+import Wire
+
+/// The steps of `cluster init`. It looks at the nodes and names the next request, so it can be interrupted anywhere.
+///
+/// All nodes store the first map before any of them may vote. So a node with an incarnation beside an empty one proves
+/// that the empty one has lost its disk, and the founding is refused.
+package struct Founding: Sendable {
+    package enum Step: Hashable, Sendable {
+        /// Send this, and pass the reply to `heard`. Without a reply, ask for the step again.
+        case send(FoundRequest)
+        case done
+        /// Nothing was changed.
+        case refused(String)
+    }
+
+    private let topology: ClusterTopology
+    private let number: UInt64
+    private var replies: [FoundReply] = []
+    /// Whether a node was seen that had stored a first map, and had not started.
+    private var isUnderWay = false
+
+    /// - Parameter number: random, and not 0. An interrupted founding keeps its own.
+    package init(_ topology: ClusterTopology, number: UInt64) {
+        precondition(number != 0, "0 stands for no founding")
+        self.topology = topology
+        self.number = number
+    }
+
+    package mutating func heard(_ reply: FoundReply) {
+        replies = (replies.filter { $0.node != reply.node } + [reply]).sorted { $0.node < $1.node }
+        if reply.state == .prepared { isUnderWay = true }
+    }
+
+    package var step: Step {
+        if let unknown = topology.nodes.first(where: { node in !replies.contains { $0.node == node.id } }) {
+            return .send(FoundRequest(.inspect, to: unknown.id))
+        }
+        let empty = replies.first { $0.state == .empty }
+        if let started = replies.first(where: { $0.state == .started }), empty != nil || !isUnderWay {
+            return .refused(
+                "the cluster exists: node \(started.node) has data. A node on an empty disk joins it by itself")
+        }
+        // The nodes are prepared in order. So of two operators at once, the second takes the number of the first.
+        let map = ClusterMap(topology, founding: replies.first { $0.founding != 0 }?.founding ?? number)
+        if let other = replies.first(where: { $0.founding != 0 && $0.founding != map.founding }) {
+            return .refused("node \(other.node) belongs to another founding: empty its data directory")
+        }
+        if let empty { return .send(FoundRequest(.prepare, map, to: empty.node)) }
+        return replies.first { $0.state == .prepared }.map { .send(FoundRequest(.start, map, to: $0.node)) } ?? .done
+    }
+}

@@ -1,0 +1,143 @@
+import ClearingModel
+import Wire
+
+/// Why an edit of the map is refused. The text says what to do.
+package struct MapEditError: Error, Hashable, Sendable, CustomStringConvertible {
+    package let description: String
+
+    init(_ text: String) { description = text }
+}
+
+/// What the planner will do, if all nodes stay as they are and every move succeeds.
+package struct Preview: Sendable {
+    /// The moves that are under way, then the others in their order.
+    package private(set) var moves: [Move]
+    /// The map after the last change.
+    package private(set) var end: ClusterMap
+    /// Why it would not come to an end. Empty = it does.
+    package private(set) var blockers: [String] = []
+
+    package init(_ census: Census) {
+        moves = census.moves.map(\.move)
+        end = census.map
+        var census = census
+        // No shard needs to move more often than this. The bound holds also if the planner is wrong.
+        for _ in 0..<end.topology.placements.count * Limits.maximumMembers * 2 + Limits.maximumNodes {
+            census.finishMoves()
+            guard let change = Planner(census).next() else { break }
+            if case .move(let shard, let from, let to) = change {
+                let bytes = census.leader(of: shard)?.replica.diskBytes ?? 0
+                moves.append(Move(shard: shard, from: from, to: to, bytes: bytes))
+            }
+            census.map = census.map.applying(change)
+        }
+        end = census.map
+        blockers = Planner(census).blockers
+    }
+}
+
+extension Census {
+    /// Makes the reports say what they will say when the members follow the map.
+    fileprivate mutating func finishMoves() {
+        let voters = map.topology.placements.map { placement in
+            placement.nodes.map { report(of: $0)?.replica ?? ReplicaID(node: $0, incarnation: .first) }
+        }
+        let leaders = map.topology.placements.map { leader(of: $0.shard)?.replica }
+        reports.removeAll { map.topology.node($0.replica.node) == nil }
+        for position in reports.indices {
+            var report = reports[position]
+            // The node can use as much as before, whichever replicas it has.
+            func free(_ before: UInt64, _ old: [ReplicaReport], _ bytes: KeyPath<ReplicaReport, UInt64>) -> UInt64 {
+                let sum = { (replicas: [ReplicaReport]) in replicas.reduce(0) { $0 + Int128($1[keyPath: bytes]) } }
+                return UInt64(clamping: Int128(before) + sum(old) - sum(report.replicas))
+            }
+            let old = report.replicas
+            report.mapNumber = map.number
+            report.replicas = map.shards(of: report.replica.node).map { shard in
+                var replica = leaders[Int(shard.rawValue)] ?? ReplicaReport(shard: shard)
+                (replica.voters, replica.others) = (voters[Int(shard.rawValue)], [])
+                return replica
+            }
+            report.freeDiskBytes = free(report.freeDiskBytes, old, \.diskBytes)
+            report.freeMemoryBytes = free(report.freeMemoryBytes, old, \.memoryBytes)
+            reports[position] = report
+        }
+    }
+
+    /// The next map with an operator's edit, and what follows from it.
+    ///
+    /// - Throws: if the edit is wrong, or a decommission could not finish.
+    package func applying(_ edit: MapEdit) throws(MapEditError) -> (map: ClusterMap, preview: Preview) {
+        var after = self
+        after.map = try map.applying(edit)
+        if case .add(let nodes, _) = edit {
+            after.reports += nodes.map {
+                NodeReport(replica: ReplicaID(node: $0.id, incarnation: .first), mapNumber: after.map.number)
+            }
+        }
+        let preview = Preview(after)
+        if case .decommission(let nodes) = edit, let kept = nodes.first(where: preview.end.leaving.contains) {
+            let reason = preview.blockers.first { $0.contains("node \(kept):") } ?? preview.blockers.first
+            throw MapEditError(reason ?? "node \(kept) cannot give away its replicas")
+        }
+        return (after.map, preview)
+    }
+}
+
+extension ClusterMap {
+    fileprivate func applying(_ edit: MapEdit) throws(MapEditError) -> ClusterMap {
+        var next = self
+        next.number += 1
+        next.edits += 1
+        switch edit {
+        case .add(let nodes, let rebalance):
+            for node in nodes { try next.add(node) }
+            next.wantsRebalance = wantsRebalance || rebalance
+        case .decommission(let nodes):
+            for node in nodes { _ = try known(node) }
+            next.leaving = topology.nodes.map(\.id).filter { leaving.contains($0) || nodes.contains($0) }
+        case .keep(let nodes):
+            if let node = nodes.first(where: { !leaving.contains($0) }) {
+                throw MapEditError("node \(node) is not being decommissioned")
+            }
+            next.leaving.removeAll(where: nodes.contains)
+        case .rebalance(let isWanted): next.wantsRebalance = isWanted
+        case .deadAfter(let seconds):
+            guard Self.deadAfterRange.contains(seconds) else {
+                throw MapEditError("a node counts as dead after 1 second to 30 days, not after \(seconds) seconds")
+            }
+            next.deadAfterSeconds = seconds
+        case .readdress(var node):
+            let old = try known(node.id)
+            (node.city, node.dataCentre) = (old.city, old.dataCentre)
+            next.topology.nodes.removeAll { $0.id == node.id }
+            try next.add(node)
+        }
+        return next
+    }
+
+    private func known(_ id: NodeID) throws(MapEditError) -> TopologyNode {
+        if let node = topology.node(id) { return node }
+        let ids = topology.nodes.map(\.id.description).joined(separator: ", ")
+        throw MapEditError("there is no node \(id): the nodes are \(ids)")
+    }
+
+    private mutating func add(_ node: TopologyNode) throws(MapEditError) {
+        let texts = [node.address, node.city, node.dataCentre]
+        guard node.id != .zero, node.port != 0, texts.allSatisfy({ (1...253).contains($0.utf8.count) }) else {
+            throw MapEditError("a node needs an id, an address, a port, a city and a data centre")
+        }
+        if let same = topology.node(node.id) {
+            throw MapEditError("node \(node.id) exists, at \(same.address):\(same.port): choose another id")
+        }
+        if let same = topology.nodes.first(where: { $0.address == node.address && $0.port == node.port }) {
+            throw MapEditError("node \(same.id) has the address \(node.address):\(node.port): choose another one")
+        }
+        guard topology.nodes.count < Limits.maximumNodes else {
+            throw MapEditError("a cluster has at most \(Limits.maximumNodes) nodes: decommission one first")
+        }
+        guard incarnation(of: node.id) > .zero || incarnations.count + Limits.maximumNodes < Limits.maximumNodeIDs
+        else { throw MapEditError("the cluster has had too many node ids: use that of a decommissioned node") }
+        topology.nodes = (topology.nodes + [node]).sorted { $0.id < $1.id }
+    }
+}
