@@ -50,7 +50,7 @@ struct DrawnScenarioTests {
             case .between(let one, let other, _): targets = [one, other]
             case .ring: targets = []
             }
-        case .bank, .centralBank, .gateway, .day: targets = []
+        case .bank, .centralBank, .gateway, .day, .addNode, .decommission, .rebalance: targets = []
         }
         // Several nodes, or all of them, are more than one victim.
         let single = targets.filter { target in
@@ -97,7 +97,8 @@ struct DrawnScenarioTests {
     @Test func schedulesVary() {
         let scenarios = (1...200).map { Self.drawn(UInt64($0), .minority) }
         let steps = scenarios.flatMap(\.steps)
-        #expect(Set(steps.map(\.fault.kind)) == Set(Fault.Kind.allCases.filter { $0.part != .participant }))
+        #expect(
+            Set(steps.map(\.fault.kind)) == Set(Fault.Kind.allCases.filter { ![.participant, .map].contains($0.part) }))
         // Other nodes elect a leader after an election timeout of 150 to 600 ms.
         let freezes = steps.filter { $0.fault.kind == .pause }.map(\.seconds)
         #expect(freezes.contains { $0 < 0.15 } && freezes.contains { $0 > 0.6 })

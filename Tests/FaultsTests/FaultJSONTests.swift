@@ -20,6 +20,9 @@ struct FaultJSONTests {
         (#"{"disk":{"node":"4","full":true}}"#, .disk(.node(NodeID(4)), .full)),
         (#"{"disk":{"node":"4","stall":"1s"}}"#, .disk(.node(NodeID(4)), .stall)),
         (#"{"clock":{"node":"2","jump":"-500ms"}}"#, .clock(.node(NodeID(2)), milliseconds: -500)),
+        (#"{"add-node":{"city":"Wuhan","count":2}}"#, .addNode(cities: ["Wuhan", "Wuhan"], rebalance: true)),
+        (#"{"decommission":"3"}"#, .decommission(.node(NodeID(3)))),
+        (#"{"rebalance":"all"}"#, .rebalance),
     ]
 
     @Test(arguments: faults)

@@ -137,6 +137,31 @@ struct ScenarioFileTests {
         }
     }
 
+    @Test func nodesComeAndGo() throws {
+        let scenario = try read(
+            Self.head + """
+                faults:
+                  - {at: 5s, add-node: beijing}
+                  - {at: 5s, add-node: {city: [Wuhan, Shanghai], count: 2, rebalance: false}}
+                  - {after: 2, rebalance: all}
+                  - {after: 3, decommission: [1, 11]}
+                  - {after: 3, wait: 1s, kill: 1, for: 1s}
+                  - {after: 4, pause: site:Wuhan, for: 1s}
+                  - {after: 6, kill: site:Beijing, for: 1s}
+                expect: {add-node: {outage: 300ms}}
+                """)
+        #expect(
+            scenario.steps.prefix(4).map(\.fault) == [
+                .addNode(cities: ["Beijing"], rebalance: true),
+                .addNode(cities: ["Wuhan", "Wuhan", "Shanghai", "Shanghai"], rebalance: false), .rebalance,
+                .decommission(.list([NodeID(1), NodeID(11)])),
+            ])
+        #expect(scenario.steps.prefix(4).allSatisfy { $0.seconds == 0 })
+        #expect(scenario.cluster?.nodes(at: "Beijing", adding: scenario.addedCities).map(\.rawValue) == [1, 2, 7])
+        #expect(scenario.limits[.addNode] == Scenario.Limit(outage: 0.3))
+        #expect(try read(scenario.yaml) == scenario)
+    }
+
     @Test func aFaultWithoutAnEndOutlastsTheOthers() throws {
         let scenario = try read(Self.head + "faults:\n  - {at: 6s, pause: 3}\n  - {at: 8s, kill: 4, for: 2s}\n")
         #expect(scenario.steps.map(\.seconds) == [9, 2])
@@ -182,6 +207,21 @@ struct ScenarioFileTests {
         ("{at: 5s, wait: ▸1s, kill: 3, for: 2s}", "'wait' cannot go with 'at'", "leave it out"),
         ("{at: 5s, restart: all, for: ▸2s}", "ends without 'for'", "leave 'for' out"),
         ("{at: 5s, disk: {node: 3, stall: 1s}, for: ▸2s}", "ends without 'for'", "leave 'for' out"),
+        // Nodes that come and go
+        ("{at: 5s, add-node: ▸3}", "'3' is no city", "count: 2"),
+        ("{at: 5s, add-node: ▸[]}", "no city is given", "Beijing"),
+        ("{at: 5s, add-node: ▸{city: Wuhan, count: 60}}", "at most 64 nodes", "fewer"),
+        ("{at: 5s, add-node: Wuhan, for: ▸2s}", "ends without 'for'", "leave 'for' out"),
+        ("{at: 5s, add-node: Wuhan}\n{after: 1, kill: ▸8, for: 1s}", "no node 8", "1 to 7"),
+        ("{at: 9s, add-node: Wuhan}\n{at: 6s, kill: ▸7, for: 1s}", "before fault 1 adds node 7", "after: 1"),
+        ("{at: 9s, add-node: Wuhan}\n{at: 6s, add-node: ▸Wuhan}", "before fault 1 adds node 7", "after: 1"),
+        ("{at: 5s, decommission: ▸all}", "no node would be left", "fewer"),
+        ("{at: 5s, decommission: [1, 3]}\n{after: 1, decommission: ▸site:Shenzhen}", "too few nodes", "add-node"),
+        ("{at: 5s, decommission: 1}\n{at: 9s, decommission: ▸[1, 3]}", "has decommissioned node 1", "other nodes"),
+        (
+            "{at: 5s, decommission: 1}\n{after: 1, rebalance: all}\n{after: 2, partition: ▸{from: 3, to: 1}}",
+            "has decommissioned node 1", "other nodes"
+        ),
         // Steps that do not fit together
         ("{after: ▸1, kill: 3, for: 2s}", "is not listed before", "at: 5s"),
         ("{at: 5s, kill: 3, for: 2s}\n{after: ▸3, kill: 4, for: 2s}\n{at: 9s, kill: 5, for: 1s}", "fault 3", "above"),

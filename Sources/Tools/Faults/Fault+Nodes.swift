@@ -20,21 +20,22 @@ extension Fault {
             all.filter(target.numbers.contains)
         case .links(.between(let one, let other, _)): all.filter((one.numbers + other.numbers).contains)
         case .links(.ring): all
-        case .participant: []
+        case .participant, .cluster: []
         }
     }
 
     /// Whether a fixed fault can affect the payments of a shard: it hits the leader, or a link from the leader to
-    /// another replica. Every shard has to do with banks.
+    /// another replica. Every shard has to do with banks, and any shard may move.
     ///
     /// - Parameters:
     ///   - replicas: the nodes with a replica of the shard.
     ///   - all: the nodes of the cluster.
     package func affects(leader: UInt32, replicas: [UInt32], of all: [UInt32]) -> Bool {
-        switch scope {
+        if kind.part == .map { return true }
+        return switch scope {
         case .nodes(let target), .links(.clients(let target)): target.numbers.contains(leader)
         case .links(let links): replicas.contains { $0 != leader && links.hits(leader, $0, of: all) }
-        case .participant: true
+        case .participant, .cluster: true
         }
     }
 }

@@ -32,6 +32,15 @@ package enum Fault: Codable, Hashable, Sendable {
     case gateway(Int)
     /// The gateways' senders begin the next business day. The operator opens it only when the fault is over.
     case day
+    /// One new node joins in each of these cities. They get the next numbers. This and the next two are no failures,
+    /// but an operator's commands. Each ends by itself, when no replica moves any more.
+    ///
+    /// - Parameter rebalance: whether replicas move to them at once. Otherwise they are spares.
+    case addNode(cities: [String], rebalance: Bool)
+    /// The nodes give away their replicas, and leave the cluster.
+    case decommission(Target)
+    /// Replicas move from the fullest nodes to others.
+    case rebalance
 
     /// Where a link fault has an effect.
     package enum Links: Codable, Hashable, Sendable {
@@ -72,6 +81,8 @@ package enum Fault: Codable, Hashable, Sendable {
     /// The name in scenarios, commands and reports.
     package enum Kind: String, CaseIterable, Codable, CodingKeyRepresentable, Sendable {
         case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe, bank, centralBank, gateway, day
+        case addNode = "add-node"
+        case decommission, rebalance
 
         /// What the fault breaks. Two faults of the same part and the same nodes contradict each other.
         package var part: Part {
@@ -81,11 +92,15 @@ package enum Fault: Codable, Hashable, Sendable {
             case .disk: .disk
             case .clock: .clock
             case .bank, .centralBank, .gateway, .day: .participant
+            case .addNode, .decommission, .rebalance: .map
             }
         }
 
         /// Whether a node injects it into itself, which needs `allowFaults`.
         package var isInsideNode: Bool { [.links, .disk, .clock].contains(part) }
+
+        /// Whether it has no `for`.
+        package var endsByItself: Bool { self == .restart || part == .map }
 
         /// Whether a scenario needs `gateways` for it.
         package var needsGateways: Bool { self == .gateway || self == .day }
@@ -95,7 +110,7 @@ package enum Fault: Codable, Hashable, Sendable {
         package var stopsLeaders: Bool { part == .process && self != .restart }
     }
 
-    package enum Part: Sendable { case process, links, disk, clock, participant }
+    package enum Part: Sendable { case process, links, disk, clock, participant, map }
 
     /// Where a fault is.
     package enum Scope: Hashable, Sendable {
@@ -103,6 +118,8 @@ package enum Fault: Codable, Hashable, Sendable {
         case links(Links)
         /// Outside the cluster.
         case participant
+        /// Any shard may move.
+        case cluster
     }
 
     package var kind: Kind { summary.kind }
@@ -124,6 +141,9 @@ package enum Fault: Codable, Hashable, Sendable {
         case .centralBank: (.centralBank, .participant)
         case .gateway: (.gateway, .participant)
         case .day: (.day, .participant)
+        case .addNode: (.addNode, .cluster)
+        case .decommission(let target): (.decommission, .nodes(target))
+        case .rebalance: (.rebalance, .cluster)
         }
     }
 
@@ -148,7 +168,18 @@ package enum Fault: Codable, Hashable, Sendable {
         case .clock(let target, let milliseconds): .clock(try new(target), milliseconds: milliseconds)
         case .restart(let target): .restart(try new(target))
         case .wipe(let target): .wipe(try new(target))
-        case .bank, .centralBank, .gateway, .day: self
+        case .decommission(let target): .decommission(try new(target))
+        case .bank, .centralBank, .gateway, .day, .addNode, .rebalance: self
         }
+    }
+
+    /// The targets that it names.
+    var targets: [Target] {
+        var targets: [Target] = []
+        _ = replacingTargets { target in
+            targets.append(target)
+            return target
+        }
+        return targets
     }
 }

@@ -18,6 +18,8 @@ struct FaultFormat {
     let cluster: Scenario.Cluster?
     /// Payments per second.
     let rate: Int
+    /// The cities of the nodes that the steps above have added.
+    var added: [String] = []
 
     func fault(_ kind: Fault.Kind, _ value: YAMLValue) throws(ConfigurationError) -> Fault {
         switch kind {
@@ -43,13 +45,21 @@ struct FaultFormat {
         case .day:
             _ = try value.choice("day", of: ["next"])
             return .day
+        case .addNode: return try addNode(value)
+        case .decommission:
+            let nodes = try target(value)
+            guard nodes != .all else { throw value.error("no node would be left", "name fewer nodes") }
+            return .decommission(nodes)
+        case .rebalance:
+            _ = try value.choice("rebalance", of: ["all"])
+            return .rebalance
         }
     }
 
     /// How long a fault lasts that needs no `for`.
     func ownLength(of fault: Fault, _ value: YAMLValue) throws(ConfigurationError) -> Double? {
         switch fault {
-        case .restart: return 0
+        case _ where fault.kind.endsByItself: return 0
         case .disk(_, .stall): return try value.block("'disk'", keys: Self.diskKeys)["stall"]?.seconds("stall")
         default: return nil
         }
@@ -67,9 +77,10 @@ struct FaultFormat {
         switch target {
         case .node(let node): try check([node], value, cluster)
         case .list(let nodes): try check(nodes, value, cluster)
-        case .site(let name) where cluster.nodes(at: name).isEmpty:
-            let known = cluster.dataCentres.joined(separator: ", ")
-            throw value.error("the cluster has no site '\(name)'", "its data centres are \(known)")
+        case .site(let name) where cluster.nodes(at: name, adding: added).isEmpty:
+            let cities = Set(added).subtracting(cluster.places.map(\.city)).sorted()
+            let known = (cluster.dataCentres + cities).joined(separator: ", ")
+            throw value.error("the cluster has no site '\(name)'", "its sites are \(known)")
         case .leader(let shard) where Int(shard.rawValue) > cluster.shards:
             throw value.error("the cluster has no shard \(shard)", "its shards are 1 to \(cluster.shards)")
         case .all, .site, .leader, .busiest: break
@@ -78,8 +89,27 @@ struct FaultFormat {
     }
 
     private func check(_ nodes: [NodeID], _ value: YAMLValue, _ cluster: Scenario.Cluster) throws(ConfigurationError) {
-        guard let node = nodes.first(where: { Int($0.rawValue) > cluster.nodes }) else { return }
-        throw value.error("the cluster has no node \(node)", "its nodes are 1 to \(cluster.nodes)")
+        let count = cluster.nodes + added.count
+        guard let node = nodes.first(where: { Int($0.rawValue) > count }) else { return }
+        throw value.error("the cluster has no node \(node)", "its nodes are 1 to \(count)")
+    }
+
+    /// `Beijing`, `[Beijing, Shanghai]`, or `{city: Beijing, count: 2, rebalance: false}`. The count is for each city.
+    private func addNode(_ value: YAMLValue) throws(ConfigurationError) -> Fault {
+        let block = value.keys == nil ? nil : try value.block("'add-node'", keys: ["city", "count", "rebalance"])
+        let names = try block?.required("city") ?? value
+        let count = try block?["count"]?.number("count", in: 1...Limits.maximumNodes) ?? 1
+        let known = (cluster?.places.map(\.city) ?? []) + added
+        var cities: [String] = []
+        for item in names.items ?? [names] {
+            let name = try item.text("the city")
+            guard name.wholeMatch(of: #/[A-Za-z][A-Za-z0-9-]{0,59}/#) != nil else {
+                throw item.error("'\(name)' is no city", "give a name, as in Beijing or {city: Beijing, count: 2}")
+            }
+            cities += repeatElement(known.first { $0.lowercased() == name.lowercased() } ?? name, count: count)
+        }
+        guard !cities.isEmpty else { throw names.error("no city is given", "name one, as in Beijing") }
+        return .addNode(cities: cities, rebalance: try block?["rebalance"]?.flag("rebalance") ?? true)
     }
 
     // MARK: - Links
@@ -209,7 +239,11 @@ extension FaultFormat {
         switch fault {
         case .kill(let target), .pause(let target), .powerOff(let target), .wipe(let target):
             return [.init(name, node(target)), end]
-        case .restart(let target): return [.init(name, node(target))]
+        case .restart(let target), .decommission(let target): return [.init(name, node(target))]
+        case .addNode(let cities, let rebalance):
+            let list = cities.count == 1 ? Node(cities[0]) : Node(cities.map { Node($0) }, .implicit, .flow)
+            return [.init(name, rebalance ? list : Node(line: [.init("city", list), .init("rebalance", false)]))]
+        case .rebalance: return [.init(name, "all")]
         case .partition(let links), .reset(let links):
             let fields = fields(of: links)
             return [.init(name, fields[0].key == "node" ? fields[0].value! : Node(line: fields)), end]

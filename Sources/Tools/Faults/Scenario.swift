@@ -80,7 +80,8 @@ package struct Scenario: Codable, Hashable, Sendable {
     package struct Step: Codable, Hashable, Sendable {
         package enum Beginning: Codable, Hashable, Sendable {
             case at(Double)
-            /// After the end of this step, when its nodes have caught up. The first step has the number 1.
+            /// After the end of this step, when its nodes have caught up, or its moves have ended. The first step
+            /// has the number 1.
             case after(Int)
         }
 
@@ -90,7 +91,7 @@ package struct Scenario: Codable, Hashable, Sendable {
         /// A pause before a step that begins `after` another one. It starts when the nodes have caught up.
         package var wait = 0.0
         package var fault: Fault
-        /// How long the fault lasts. A `restart` ends by itself, and has 0 here.
+        /// How long the fault lasts. 0 if it ends by itself (`Fault.Kind.endsByItself`).
         package var seconds: Double
 
         package init(_ number: Int, _ begins: Beginning, _ fault: Fault, seconds: Double) {
@@ -160,6 +161,14 @@ extension Scenario {
             plan[step.number] = begin...(begin + step.seconds)
         }
         return plan
+    }
+
+    /// The cities of the nodes that its steps add, in the order of their numbers. These follow those of `cluster`.
+    package var addedCities: [String] {
+        steps.flatMap { step -> [String] in
+            guard case .addNode(let cities, _) = step.fault else { return [] }
+            return cities
+        }
     }
 
     /// When the last fault ends, if all nodes catch up at once. The load must run longer than this.

@@ -8,17 +8,19 @@ struct StepReader {
     /// Stands in the place of a step that a run has left out. So the other steps keep their numbers.
     static let leftOut = "left out"
 
-    private let scenario: Scenario
-    private let faults: FaultFormat
-    /// Those that stand above.
-    private var steps: [Scenario.Step] = []
+    /// It has the steps that stand above.
+    private var scenario: Scenario
+
+    private var steps: [Scenario.Step] { scenario.steps }
+    private var faults: FaultFormat {
+        FaultFormat(cluster: scenario.cluster, rate: scenario.load.rate ?? 0, added: scenario.addedCities)
+    }
 
     static func read(_ value: YAMLValue, of scenario: Scenario) throws(ConfigurationError) -> [Scenario.Step] {
-        let faults = FaultFormat(cluster: scenario.cluster, rate: scenario.load.rate ?? 0)
-        var reader = StepReader(scenario: scenario, faults: faults)
+        var reader = StepReader(scenario: scenario)
         for (index, item) in try value.list("'faults'").enumerated() where (try? item.text("a step")) != leftOut {
             let step = try reader.step(index + 1, item)
-            reader.steps.append(step)
+            reader.scenario.steps.append(step)
         }
         return reader.finished
     }
@@ -26,7 +28,6 @@ struct StepReader {
     /// A fault without an end lasts five seconds longer than all others.
     private var finished: [Scenario.Step] {
         var whole = scenario
-        whole.steps = steps
         let plan = whole.plan
         let end = 5 + (plan.values.map { $0.upperBound.isFinite ? $0.upperBound : $0.lowerBound }.max() ?? 0)
         for (index, step) in steps.enumerated() where step.seconds == .infinity {
@@ -64,11 +65,12 @@ struct StepReader {
             }
             step.wait = try wait.seconds("wait")
         }
-        for other in steps where step.contradicts(other, in: scenario.cluster) {
+        for other in steps where step.contradicts(other, in: scenario) {
             throw value.error(
                 "fault \(number) begins while fault \(other.number) still affects the same target",
                 "let one begin after the other has ended, or choose other nodes")
         }
+        if let (problem, remedy) = scenario.obstacle(to: step) { throw value.error(problem, remedy) }
         return step
     }
 

@@ -43,7 +43,7 @@ extension SimScenario {
             case .between, .clients: return (aim.isOneWay ? .oneWay : .pair, aim)
             case .ring: return (.ring, aim)
             }
-        case .bank, .centralBank, .gateway, .day:
+        case .bank, .centralBank, .gateway, .day, .addNode, .decommission, .rebalance:
             throw ConfigurationError(
                 file: file, problem: "a scenario cannot aim the fault '\(fault.kind.rawValue)' in the simulator",
                 remedy: "leave it out. Without --scenario, simulated banks and the central bank fail at random")

@@ -73,7 +73,7 @@ struct InjectedFault {
         case .disk:
             count(\.delayedOperations, "disk operations delayed", status)
             count(\.failedOperations, "disk operations failed", status)
-        case .clock, .process, .participant: break
+        case .clock, .process, .participant, .map: break
         }
     }
 

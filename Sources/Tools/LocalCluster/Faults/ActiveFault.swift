@@ -43,6 +43,7 @@ package struct ActiveFault: Codable, Hashable, Sendable {
         case .disk: "disk gate"
         case .clock: "clock"
         case .participant: "simulation"
+        case .map: "cluster map"
         }
     }
 
