@@ -11,11 +11,11 @@ public struct NodeRequest: Request, Hashable {
         case status
         /// The page `/metrics`.
         case metrics
-        /// Recent lines of the node's log.
+        /// Recent lines of the node's log. The argument is a `LogCursor`, and the reply a `LogPage`, both as JSON.
         case events
-        /// Injects `NodeFaults`. Only a node with `allowFaults` obeys this, and `crash`.
+        /// Injects the faults of a `FaultLease`, which is JSON. Only a node with `allowFaults` obeys this, and `crash`.
         case fault
-        /// Ends the process at once.
+        /// Ends the process at once, without a reply.
         case crash
     }
 
@@ -37,7 +37,14 @@ public struct NodeRequest: Request, Hashable {
 
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&subject, "subject of a node request")
-        try coder.field(&argument)
+        for var byte in argument.utf8 { try coder.field(&byte) }
+    }
+
+    /// The argument fills the frame.
+    public init(decoding reader: inout WireReader) throws(WireError) {
+        self = .blank
+        try fields(&reader)
+        argument = try NodeReply(decoding: &reader).text
     }
 }
 
@@ -58,5 +65,29 @@ public struct NodeReply: ClientMessage, Hashable {
 
     public init(decoding reader: inout WireReader) throws(WireError) {
         text = String(decoding: try reader.raw(reader.left), as: UTF8.self)
+    }
+}
+
+/// A position in the log of a node's process.
+public struct LogCursor: Codable, Hashable, Sendable {
+    /// A random number of the process. The cursor of another process means the oldest line.
+    public var process: UInt64
+    /// How many lines the process had written.
+    public var lines: UInt64
+
+    public init(process: UInt64 = 0, lines: UInt64 = 0) {
+        self.process = process
+        self.lines = lines
+    }
+}
+
+/// The lines behind a cursor that a node still has in memory.
+public struct LogPage: Codable, Hashable, Sendable {
+    public var lines: [String]
+    public var next: LogCursor
+
+    public init(lines: [String], next: LogCursor) {
+        self.lines = lines
+        self.next = next
     }
 }

@@ -1,6 +1,5 @@
-/// The faults that one node injects into itself, for tests. `suanpan cluster partition` and its like write them to
-/// `faults.json` beside the node's `node.yaml`, and then send SIGUSR1. The node reads the file at this signal and at
-/// every start, but only if its `node.yaml` says `allowFaults: true`. Without the file, the node has no faults.
+/// The faults that one node injects into itself, for tests, if its `node.yaml` says `allowFaults: true`. A node gets
+/// them in a `FaultLease`. It starts with those of `faults.json` beside its `node.yaml`, if there is such a file.
 public struct NodeFaults: Codable, Hashable, Sendable {
     /// What happens in one direction of a link.
     public struct Way: Codable, Hashable, Sendable {
@@ -39,10 +38,10 @@ public struct NodeFaults: Codable, Hashable, Sendable {
         public var isClear: Bool { self == Disk() }
     }
 
-    /// Grows with every change, so that the writer sees in `/status` when the node has the new faults.
+    /// Grows with every change, so that a node never takes older faults for newer ones.
     public var revision: UInt64 = 0
     public var links: [Link] = []
-    /// Nothing passes between the node and its clients. Their connections stay open.
+    /// Nothing passes between the node and its clients, apart from operators. Their connections stay open.
     public var areClientsPartitioned = false
     public var disk = Disk()
     /// By how much the node's wall clock is wrong. Positive = ahead.
@@ -52,6 +51,23 @@ public struct NodeFaults: Codable, Hashable, Sendable {
     public var discardsLog: Bool?
 
     public init() {}
+}
+
+/// Faults for a limited time. Their owner sends them again and again, so they end soon after it has vanished.
+public struct FaultLease: Codable, Hashable, Sendable {
+    /// A node ends its faults after this time at the latest.
+    public static let longestMilliseconds: UInt32 = 10_000
+
+    /// They replace all faults of the node.
+    public var faults: NodeFaults
+    /// A random number of the sender. While a node has the faults of one owner, it refuses all others.
+    public var owner: UInt64
+    public var milliseconds = longestMilliseconds
+
+    public init(_ faults: NodeFaults, owner: UInt64) {
+        self.faults = faults
+        self.owner = owner
+    }
 }
 
 /// What the faults of a node have done since it started. It is a part of `NodeStatus`.

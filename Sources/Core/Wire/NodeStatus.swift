@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// What a node reports at `/status` on its admin port, as JSON. Commands and tests read it.
+/// What a node reports about itself, as JSON: to a `NodeRequest`, and at `/status` on its admin port.
 public struct NodeStatus: Codable, Hashable, Sendable {
     /// One group that has a replica on this node.
     public struct Shard: Codable, Hashable, Sendable {
@@ -182,6 +182,8 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public var incarnation: UInt32
     /// True if the node has finished its recovery and accepts requests.
     public var ready = false
+    /// The number of the map that the node uses; `nil` = not known.
+    public var mapNumber: UInt64?
     /// The nodes to which this node has a connection.
     public var peers: [UInt32] = []
     public var damagedRecords: UInt64 = 0
