@@ -1,7 +1,5 @@
 import ClearingModel
 import FoundationEssentials
-import NIOCore
-import NIOPosix
 import TLS
 import Wire
 
@@ -67,7 +65,7 @@ extension SuanpanClient {
         for attempt in 0... {
             let (host, port) = nodes[attempt % nodes.count]
             do {
-                return try await TopologyRequest.send(to: host, port: port, of: cluster, credentials).get()
+                return try await ClusterRequest().sendOnce(to: host, port: port, of: cluster, credentials).topology
             } catch {
                 guard error.isTransient else { throw error }
                 if case .refused(let refusal) = error { failure = refusal.message }
@@ -76,75 +74,5 @@ extension SuanpanClient {
             guard (try? await Task.sleep(for: .milliseconds(100))) != nil else { throw .outcomeUnknown(.cancelled) }
         }
         throw .refused(Refusal(.unavailable, message: "no node replies: \(failure)"))
-    }
-}
-
-/// One connection that only requests the topology. A `ClientCore` cannot, because it needs the topology first.
-private final class TopologyRequest: SecureConnectionDelegate {
-    typealias Reply = Result<ClusterTopology, ClientError>
-
-    private let cluster: ClusterID
-    private var waiter: CheckedContinuation<Reply, Never>?
-    private var decoder = FrameDecoder()
-
-    private init(_ cluster: ClusterID, _ waiter: CheckedContinuation<Reply, Never>) {
-        self.cluster = cluster
-        self.waiter = waiter
-    }
-
-    static func send(to host: String, port: Int, of cluster: ClusterID, _ credentials: TLSCredentials) async -> Reply {
-        let loop = MultiThreadedEventLoopGroup.singleton.next()
-        return await withCheckedContinuation { waiter in
-            loop.execute {
-                let request = TopologyRequest(cluster, waiter)
-                ClientBootstrap(group: loop).connectTimeout(.seconds(1))
-                    .connect(toHost: host, port: port, names: .system, on: loop) { result in
-                        do { try request.begin(on: result.get(), credentials) } catch { request.fail("\(error)") }
-                    }
-            }
-        }
-    }
-
-    private func begin(on channel: any Channel, _ credentials: TLSCredentials) throws {
-        // This also ends the wait for a node that accepts connections and says nothing.
-        channel.eventLoop.scheduleTask(in: .seconds(2)) { channel.close(promise: nil) }
-        try SecureConnection.setOptions(of: channel)
-        let context = try TLSContext(role: .client, credentials: credentials)
-        try channel.pipeline.syncOperations.addHandler(
-            SecureConnection(context: context, buffers: TLSBuffers(), delegate: self))
-    }
-
-    private func end(_ reply: Reply) { waiter.take()?.resume(returning: reply) }
-    private func fail(_ why: String) { end(.failure(.refused(Refusal(.unavailable, message: why)))) }
-
-    func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity) {
-        // Every participant has a certificate from the same authority.
-        guard peer.authority(in: cluster).node != nil else {
-            return end(.failure(.misconfigured("\(connection.remoteAddress) is no node of cluster \(cluster)")))
-        }
-        var writer = WireWriter()
-        Hello(cluster: cluster, side: .client, name: "suanpan").encode(request: 0, into: &writer)
-        ClusterRequest().encode(request: 1, into: &writer)
-        connection.send([.bytes(writer.bytes)])
-        connection.flush()
-    }
-
-    func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
-        _ = decoder.feed(bytes) { header, body in
-            if header.type == .clusterReply, let reply = try? ClusterReply.decode(body) {
-                end(.success(reply.topology))
-            } else if header.type == .refusal, let refusal = try? Refusal.decode(body) {
-                end(.failure(refusal.code.isTransient ? .refused(refusal) : .misconfigured(refusal.message)))
-            }
-        }
-    }
-
-    func connectionReadComplete(_ connection: SecureConnection) { if waiter == nil { connection.close() } }
-    func connectionInputEnded(_ connection: SecureConnection) { connection.close() }
-
-    func connectionClosed(_ connection: SecureConnection, reason: ConnectionEnd) {
-        let text = "\(connection.remoteAddress): \(reason)"
-        if case .tls(let error) = reason, error != .truncated { end(.failure(.misconfigured(text))) }
-        fail(text)
     }
 }
