@@ -164,6 +164,7 @@ let package = Package(
         tests("GatewayModelTests", ["GatewayModel"]),
         tests("GatewayStoreTests", ["GatewayStore", "TestKit"]),
         tests("GatewayTests", ["Gateway"]),
+        tests("GrowthTests", ["Growth"]),
         tests("HTTPTests", ["HTTP"]),
         tests("ISO20022Tests", ["ISO20022"]),
         tests("LedgerTests", ["TestKit"]),

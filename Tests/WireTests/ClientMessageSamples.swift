@@ -20,6 +20,32 @@ enum Samples {
         placements: (0...4).map { placement($0) },
         slots: SlotMap(shardCount: 4, largest: [(ParticipantID(1), 0.26), (ParticipantID(2), 0.08)]),
         calendar: ClearingCalendar(zoneOffsetMinutes: -60, nextDayOpens: 1_300, previousDayCloses: 90))
+    static let map = {
+        var map = ClusterMap(topology, founding: 0x1122_3344_5566_7788)
+        (map.number, map.edits, map.deadAfterSeconds, map.wantsRebalance) = (9, 4, 77, true)
+        map.topology.nodes.append(node(5))
+        map.topology.placements[2].nodes[1] = NodeID(5)
+        map.topology.retainedDays = 3
+        map.topology.distances = [CityDistance(from: "city-1", to: "city-2", milliseconds: 15)]
+        map.give(ReplicaID(node: NodeID(4), incarnation: Incarnation(6)))
+        map.leaving = [NodeID(2)]
+        return map
+    }()
+    static let edits: [MapEdit] = [
+        .add([node(6), node(7)], rebalance: false), .add([node(6)], rebalance: true), .decommission([NodeID(2)]),
+        .keep([NodeID(2), NodeID(3)]), .rebalance(true), .rebalance(false), .deadAfter(seconds: 90),
+        .readdress(node(3)),
+    ]
+    static let census = {
+        var leader = ReplicaReport(shard: ShardID(2))
+        (leader.progress, leader.applied, leader.missingEntries) = (.copying, LogIndex(40), 11)
+        (leader.diskBytes, leader.memoryBytes, leader.recordsPerSecond, leader.leadsIn) = (12, 13, 14, Term(15))
+        (leader.voters, leader.others) = ([replica], [ReplicaID(node: NodeID(5), incarnation: .first)])
+        var report = NodeReport(replica: replica, mapNumber: 8, replicas: [ReplicaReport(shard: ShardID(1)), leader])
+        (report.freeDiskBytes, report.freeMemoryBytes) = (16, 17)
+        return Census(map: map, reports: [report], dead: [NodeID(3)])
+    }()
+    static let prepare = FoundRequest(.prepare, ClusterMap(topology, founding: 5), to: NodeID(2))
     static let bank = Participant(
         id: ParticipantID(104), kind: .bank, status: .sendSuspended, currency: 156, netDebitCap: 1 << 50)
     static let permissions = [
@@ -31,7 +57,8 @@ enum Samples {
             maximumAmount: 1, status: .blocked),
     ]
     static let replica = ReplicaID(node: NodeID(2), incarnation: Incarnation(3))
-    static let hello = Hello(cluster: topology.cluster, side: .peer, replica: replica, name: "suanpan ünï")
+    static let hello = Hello(
+        cluster: topology.cluster, side: .peer, replica: replica, name: "suanpan ünï", mapNumber: 9)
     static let refusal = Refusal(
         .notLeader, shard: ShardID(3), record: 17, retryAfterMilliseconds: 250, leader: NodeID(2),
         leaderAddress: "127.77.1.2:7402", message: "ask node 2")
@@ -40,7 +67,7 @@ enum Samples {
         directoryVersion: DirectoryVersion(12), settled: -5, prefunded: 6, netDebitCap: 7, reserved: 8,
         available: -(1 << 100), rows: [PositionRow(window: WindowID(4), postedDebits: 1 << 90, postedCredits: 3)])
     static let clusterReply = ClusterReply(
-        replica: replica, topology: topology,
+        replica: replica, map: map,
         groups: [
             GroupStatus(
                 shard: ShardID(1), part: .leader, leader: NodeID(2), term: Term(5), commit: LogIndex(10),
@@ -78,7 +105,6 @@ enum Samples {
         ], hasMore: true)
     static let operations: [Operation] = [
         .transferLeadership(shard: ShardID(3), to: NodeID(1)), .transferLeadership(shard: ShardID(3), to: nil),
-        .replaceReplica(shard: ShardID(1), with: replica),
         .recoverShard(ShardID(4)), .restartCredits(source: ShardID(2), destination: ShardID(3)),
         .restartCredits(source: ShardID(2), destination: ShardID(3), ticket: 9),
         .confirmDate(shard: ShardID(2), today: BusinessDay(20_780)),
@@ -116,7 +142,16 @@ enum Samples {
             OperateReply(.notNow, message: "not before the own term has committed"), subscribe,
             WindowRequest(), WindowRequest(windowOperations[0]), WindowRequest(windowOperations[1]),
             WindowRequest(windowOperations[2]), windowReply, reportRequest, reportReply,
-        ] + operations.map { OperateRequest($0) } + reads
+        ] + operations.map { OperateRequest($0) } + reads + growth
+    }
+
+    private static var growth: [any ClientMessage] {
+        [
+            Hello(cluster: topology.cluster, side: .newcomer, name: ""), FoundRequest(.inspect, to: NodeID(2)), prepare,
+            FoundReply(node: NodeID(2), state: .prepared, founding: 5),
+            MapEditReply(.refused, number: 9, message: "no"), CensusRequest(), census,
+            NodeRequest(.events, "20", to: .zero), NodeReply("ünï"),
+        ] + edits.map { MapEditRequest($0, after: 4) }
     }
 
     private static var reads: [any ClientMessage] {

@@ -31,12 +31,36 @@ struct ClientMessageTests {
         #expect(try Self.decode(WindowReply.self, Self.body(Samples.windowReply)) == Samples.windowReply)
         #expect(try Self.decode(ReportRequest.self, Self.body(Samples.reportRequest)) == Samples.reportRequest)
         #expect(try Self.decode(ReportReply.self, Self.body(Samples.reportReply)) == Samples.reportReply)
+        #expect(try Self.decode(Census.self, Self.body(Samples.census)) == Samples.census)
+        #expect(try Self.decode(FoundRequest.self, Self.body(Samples.prepare)) == Samples.prepare)
+        #expect(try Self.decode(NodeReply.self, Self.body(NodeReply("ünï"))).text == "ünï")
+        for edit in Samples.edits {
+            #expect(try Self.decode(MapEditRequest.self, Self.body(MapEditRequest(edit, after: 4))).edit == edit)
+        }
         for operation in Samples.windowOperations {
             #expect(try Self.decode(WindowRequest.self, Self.body(WindowRequest(operation))).operation == operation)
         }
         for operation in Samples.operations {
             #expect(try Self.decode(OperateRequest.self, Self.body(OperateRequest(operation))).operation == operation)
         }
+    }
+
+    @Test("the hello of the version before is read far enough to refuse it")
+    func olderHello() throws {
+        var bytes = Array(Self.body(Samples.hello).dropLast(8))
+        (bytes[0], bytes[2]) = (4, 4)
+        #expect(try Self.decode(Hello.self, bytes).versionError != nil)
+    }
+
+    @Test("a digest follows the first placements, and tells foundings apart")
+    func digest() {
+        var first = ClusterMap(Samples.topology, founding: Samples.map.founding)
+        first.topology.retainedDays = Samples.map.topology.retainedDays
+        #expect(TopologyDigest(first) == TopologyDigest(Samples.map))
+        first.founding += 1
+        #expect(TopologyDigest(first).difference(from: TopologyDigest(Samples.map)) == "'founding'")
+        let file = TopologyDigest(Samples.map.topology)
+        #expect(file.difference(from: TopologyDigest(first), in: TopologyDigest.Key.routing) == nil)
     }
 
     @Test("a message that ends early, or goes on, is an error")
@@ -50,8 +74,8 @@ struct ClientMessageTests {
             }
             #expect(throws: WireError.self) { try Self.decode(M.self, whole + [0]) }
         }
-        // The whole topology cut at each of its 16 thousand bytes would take long and show nothing new.
-        for message in Samples.all where !(message is ClusterReply) { check(message) }
+        // A map cut at each of its 16 thousand bytes would take long and show nothing new. Any text is a node's reply.
+        for message in Samples.all where Self.body(message).count < 1_000 && !(message is NodeReply) { check(message) }
     }
 
     @Test("garbage is refused or read, never a trap", arguments: UInt64(1)...40)
@@ -94,6 +118,10 @@ struct ClientMessageTests {
                 == .invalid(field: "subscription cursor", value: 1 << 56 | 1_000_000))
         #expect(error(Samples.position) { $0[6] = 99 } == .invalid(field: "participant status", value: 99))
         #expect(error(OperateRequest(Samples.operations[0])) { $0[0] = 50 } == .invalid(field: "operation", value: 50))
+        #expect(error(Samples.census) { $0[0] = 0 } == .invalid(field: "map number", value: 0))
+        #expect(error(Samples.census) { $0[24] = 0 } == .invalid(field: "dead after", value: 0))
+        #expect(error(Samples.prepare) { $0[5] = 2 } == .invalid(field: "number of the first map", value: 2))
+        #expect(error(MapEditRequest.blank) { $0[8] = 9 } == .invalid(field: "map edit", value: 9))
         let cutOff = WindowRequest(Samples.windowOperations[0])
         #expect(error(cutOff) { $0[0] = 2 } == .invalid(field: "window operation", value: 2))
         #expect(error(cutOff) { $0[1] = 4 } == .invalid(field: "window operation", value: 4))

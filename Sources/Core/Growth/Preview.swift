@@ -76,7 +76,10 @@ extension Census {
             }
         }
         let preview = Preview(after)
-        if case .decommission(let nodes) = edit, let kept = nodes.first(where: preview.end.leaving.contains) {
+        guard case .decommission(let nodes) = edit, !preview.end.leaving.isEmpty else { return (after.map, preview) }
+        // It must not take away the place that an earlier decommission needs, either.
+        let stuck = Preview(self).end.leaving
+        if let kept = preview.end.leaving.first(where: { nodes.contains($0) || !stuck.contains($0) }) {
             let reason = preview.blockers.first { $0.contains("node \(kept):") } ?? preview.blockers.first
             throw MapEditError(reason ?? "node \(kept) cannot give away its replicas")
         }
