@@ -9,6 +9,9 @@ final class ScriptedCluster {
     struct Node {
         var isUp = true
         var hasOtherTopology = false
+        var isNewcomer = false
+        /// `nil` = the cluster's.
+        var map: ClusterMap?
         /// Reads and sends nothing; its connections stay open.
         var isPaused = false
         /// Decides, but its replies vanish.
@@ -27,7 +30,10 @@ final class ScriptedCluster {
         var subscriptions: [(connection: UInt32, request: UInt64, subscription: Subscribe)] = []
     }
 
+    /// With all nodes that the cluster ever has.
     let topology: ClusterTopology
+    var map: ClusterMap
+    var mapRequests = 0
     var nodes: [Node]
     /// Leader of each group by position; `nil` = none at the moment.
     var leaders: [Int?]
@@ -42,6 +48,7 @@ final class ScriptedCluster {
 
     init(topology: ClusterTopology) {
         self.topology = topology
+        map = ClusterMap(topology, founding: 1)
         nodes = topology.nodes.map { _ in Node() }
         leaders = topology.placements.map { placement in
             topology.nodes.firstIndex { $0.id == placement.preferredLeader }
@@ -96,11 +103,29 @@ final class ScriptedCluster {
             reply(connection, at: node) { Refusal(.tooManyConnections).encode(request: 0, into: &$0) }
         case .hello where nodes[node].hasOtherTopology:
             reply(connection, at: node) { Refusal(.wrongCluster, message: "'pins'").encode(request: 0, into: &$0) }
+        case .hello where nodes[node].isNewcomer:
+            reply(connection, at: node) {
+                Hello(cluster: topology.cluster, side: .newcomer, name: "scripted").encode(request: 0, into: &$0)
+            }
+        case .found:
+            let state = FoundReply(node: topology.nodes[node].id, state: .empty, founding: 0)
+            reply(connection, at: node) { state.encode(request: header.request, into: &$0) }
+        case .cluster:
+            mapRequests += 1
+            let groups = leaders.enumerated().map { shard, leader in
+                GroupStatus(
+                    shard: ShardID(UInt16(shard)), part: .none, leader: leader.map { topology.nodes[$0].id },
+                    term: .zero, commit: .zero, applied: .zero, replicas: [])
+            }
+            let view = ClusterReply(replica: ReplicaID(UInt32(node + 1)), map: nodes[node].map ?? map, groups: groups)
+            reply(connection, at: node) { view.encode(request: header.request, into: &$0) }
         case .hello:
+            let number = (nodes[node].map ?? map).number
             let replica = ReplicaID(topology.nodes[node].id.rawValue)
             reply(connection, at: node) {
-                Hello(cluster: topology.cluster, side: .node, replica: replica, name: "scripted").encode(
-                    request: 0, into: &$0)
+                Hello(cluster: topology.cluster, side: .node, replica: replica, name: "scripted", mapNumber: number)
+                    .encode(
+                        request: 0, into: &$0)
             }
         case .submit:
             guard let submit = try? Submit.decode(body) else { preconditionFailure("a submit that cannot be read") }
@@ -156,6 +181,26 @@ final class ScriptedCluster {
             }
         }
         return nil
+    }
+
+    /// Makes the next map, in which these nodes are all that the cluster has, and `wanted` have every shard.
+    func remap(nodes ids: ClosedRange<UInt32>, wanted: [UInt32], leader: UInt32) {
+        map.number += 1
+        map.topology.nodes = topology.nodes.filter { ids.contains($0.id.rawValue) }
+        for shard in leaders.indices {
+            map.topology.placements[shard].nodes = wanted.map { NodeID($0) }
+            leaders[shard] = Int(leader) - 1
+        }
+    }
+
+    /// Ends the subscriptions of a node whose replicas are removed, and refuses new ones.
+    func removeReplicas(of node: Int) {
+        let refusal = Refusal(.unavailable)
+        nodes[node].refusal = refusal
+        for (connection, request, _) in nodes[node].subscriptions {
+            reply(connection, at: node) { refusal.encode(request: request, into: &$0) }
+        }
+        nodes[node].subscriptions = []
     }
 
     /// Notifies the subscribers of a shard of these payments.

@@ -10,7 +10,7 @@ extension ClientCore {
         for (number, placement) in topology.placements.enumerated() {
             let route = routes[number]
             if let disk = route.fullDisk, now - disk.at <= .seconds(1) {
-                full.insert(topology.nodes[disk.node].id)
+                full.insert(nodes[disk.node].site.id)
             } else if route.leader == Route.unknown, route.waiting + route.inflight > 0 {
                 let nodes = (0..<identityCount).compactMap { fullNode(of: number, identity: $0) }
                 if nodes.isEmpty { leaderless.append(placement.shard) } else { crowded.formUnion(nodes) }
@@ -28,10 +28,10 @@ extension ClientCore {
     func fullNode(of route: Int, identity: Int) -> NodeID? {
         let leader = routes[route].leader
         let found = (leader == Route.unknown ? routes[route].replicas : [leader]).first { node in
-            let own = connections[bundles[identity * nodes.count + node]]
+            let own = connections[bundles[bundleIndex(identity, node)]]
             return own.contains { $0.isTurnedAway } && !own.contains { $0.phase == .ready }
         }
-        return found.map { topology.nodes[$0].id }
+        return found.map { nodes[$0].site.id }
     }
 
     /// Names up to four, and counts more, so that the text stays short.

@@ -63,7 +63,9 @@ extension ClientCore {
 
     /// Asks the owner to open this connection, unless the client has to back off after a failure.
     mutating func want(_ index: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
-        guard connections[index].phase == .idle, now >= connections[index].retryAt else { return }
+        guard connections[index].phase == .idle, now >= connections[index].retryAt,
+            !nodes[connections[index].node].isAbsent
+        else { return }
         connections[index].phase = .connecting
         out.actions.append(.connect(ConnectionID(UInt32(index))))
     }
@@ -86,6 +88,12 @@ extension ClientCore {
         outputs[index].bytes.removeAll(keepingCapacity: true)
         let isReachable = connections.contains { $0.node == node && $0.phase == .ready && !$0.isSuspect }
         if wasOpen || !isReachable { forgetLeader(node) }
+        // A node ends all its connections when it joins.
+        nodes[node].isNewcomer = false
+        if wasOpen, !nodes[node].isAbsent { doubtMap(now, after: MapWatch.leisure) }
+        if !isReachable, routes.contains(where: { $0.waiting > 0 && $0.replicas.allSatisfy(isUnreachable) }) {
+            doubtMap(now)
+        }
         leaveFeeds(of: index, now)
         takeBack(&out) { $0.connection == Int32(index) }
         precondition(connections[index].inflight == 0 && connections[index].inflightBytes == 0)
@@ -171,6 +179,7 @@ extension ClientCore {
             let replicas = routes[route].replicas
             for step in replicas.indices {
                 let node = replicas[(routes[route].nextReplica + step) % replicas.count]
+                guard !nodes[node].isNewcomer else { continue }
                 guard let connection = room(identity: identity, node: node) else {
                     connect(identity: identity, node: node, now, &out)
                     continue
@@ -186,6 +195,6 @@ extension ClientCore {
     }
 
     private mutating func connect(identity: Int, node: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
-        for index in bundles[identity * nodes.count + node] { want(index, now, &out) }
+        for index in bundles[bundleIndex(identity, node)] { want(index, now, &out) }
     }
 }

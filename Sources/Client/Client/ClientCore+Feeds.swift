@@ -55,8 +55,9 @@ extension ClientCore {
     private mutating func subscribeAtReplica(_ at: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
         let route = Int(streams[at].subscription.shard.rawValue)
         let replicas = routes[route].replicas
-        let node = replicas[streams[at].replica % replicas.count]
-        let bundle = bundles[streams[at].identity * nodes.count + node]
+        let node = streams[at].leader ?? replicas[streams[at].replica % replicas.count]
+        guard !nodes[node].isAbsent, !nodes[node].isNewcomer else { return leaveReplica(at, now) }
+        let bundle = bundles[bundleIndex(streams[at].identity, node)]
         guard let index = bundle.first(where: { connections[$0].phase == .ready && !connections[$0].isSuspect }) else {
             for index in bundle { want(index, now, &out) }
             if let refusal = mismatch(of: route) { return feedRefused(at, refusal, now, &out) }
@@ -81,7 +82,10 @@ extension ClientCore {
         streams[at].connection = nil
         streams[at].isDeserted = false
         streams[at].replica += 1
+        streams[at].leader = nil
         streams[at].failures += 1
+        let hasTriedAll = streams[at].failures >= routes[Int(streams[at].subscription.shard.rawValue)].replicas.count
+        doubtMap(now, after: hasTriedAll ? .zero : MapWatch.leisure)
         // Thousands of subscribers may wait for a shard that has no leader.
         streams[at].retryAt = now + backoff(streams[at].failures, atMost: configuration.reconnectMaximum)
     }
@@ -129,12 +133,12 @@ extension ClientCore {
             return
         }
         leaveReplica(at, now)
-        // A cursor that is ahead of a replica can only be judged by the leader.
-        let replicas = routes[Int(streams[at].subscription.shard.rawValue)].replicas
-        if refusal.code == .notLeader, let leader = refusal.leader,
-            let position = replicas.firstIndex(where: { topology.nodes[$0].id == leader })
-        {
-            streams[at].replica = position
-        }
+        guard let named = refusal.leader else { return }
+        let (route, leader) = (Int(streams[at].subscription.shard.rawValue), position(of: named))
+        let isUnexpected = !routes[route].replicas.contains(leader ?? Route.unknown)
+        if isUnexpected { doubtMap(now) }
+        // A cursor that is ahead of a replica can only be judged by the leader. During a move, the replicas that the
+        // map wants may all be unable to serve.
+        if refusal.code == .notLeader || isUnexpected { streams[at].leader = leader }
     }
 }

@@ -37,6 +37,7 @@ extension ClientCore {
             connections[connection].phase = .draining
             forgetLeader(connections[connection].node)
             leaveFeeds(of: connection, now)
+        case .clusterReply where header.request == MapWatch.request: receiveMap(body, on: connection, now, &out)
         case .feed: receiveFeed(header.request, body, on: connection, &out)
         default:
             guard connections[connection].phase != .handshaking, header.request != 0 else { return fail(connection) }
@@ -56,9 +57,12 @@ extension ClientCore {
         guard connections[connection].phase == .handshaking, let hello = try? Hello.decode(body) else {
             return fail(connection)
         }
-        let node = topology.nodes[connections[connection].node].id
+        let position = connections[connection].node
+        let node = nodes[position].site.id
+        // A newcomer on an empty disk has no replica identity. Its certificate names it.
+        let sender = hello.replica?.node ?? (hello.side == .newcomer ? node : nil)
         var refusal = hello.versionError.map { Refusal(.unsupportedVersion, message: $0) }
-        if refusal == nil, hello.cluster != topology.cluster || hello.replica?.node != node {
+        if refusal == nil, hello.cluster != topology.cluster || sender != node {
             let message =
                 "node \(hello.replica?.description ?? "?") of cluster \(hello.cluster) replied instead of node \(node)"
             refusal = Refusal(.wrongCluster, message: message)
@@ -70,7 +74,13 @@ extension ClientCore {
         connections[connection].phase = .ready
         connections[connection].failures = 0
         connections[connection].turnedAwayAt = nil
-        nodes[connections[connection].node].mismatch = nil
+        nodes[position].mismatch = nil
+        nodes[position].isNewcomer = hello.side == .newcomer
+        if nodes[position].isNewcomer {
+            forgetLeader(position)
+        } else if hello.mapNumber > max(mapNumber, 1) {
+            doubtMap(now, source: position)
+        }
         pumpAll(now, &out)
     }
 
@@ -147,13 +157,15 @@ extension ClientCore {
             let wait = retryAfter > 0 ? MonotonicTime.Span.milliseconds(UInt64(min(retryAfter, 10_000))) : backoff(1)
             routes[route].holdUntil = max(routes[route].holdUntil, now + wait)
         } else if routes[route].leader == Route.unknown || routes[route].leader == connections[connection].node {
-            follow(refusal, of: slot, now, &out)
+            follow(refusal, of: slot, by: connections[connection].node, now, &out)
         }
     }
 
     /// The node does not lead, or cannot serve. If it names the leader, the client tries that node at once. Otherwise
     /// the client backs off and then tries the next replica.
-    private mutating func follow(_ refusal: Refusal, of slot: Int32, _ now: MonotonicTime, _ out: inout ClientOutput) {
+    private mutating func follow(
+        _ refusal: Refusal, of slot: Int32, by node: Int, _ now: MonotonicTime, _ out: inout ClientOutput
+    ) {
         let (route, sentAt) = (Int(slab.entries[Int(slot)].route), slab.entries[Int(slot)].sentAt)
         routes[route].leader = Route.unknown
         // A node may refuse thousands of requests that were on their way together. They count as one failure.
@@ -161,8 +173,12 @@ extension ClientCore {
             routes[route].failures += 1
             routes[route].failedAt = now
         }
-        let hint = refusal.leader.flatMap { id in topology.nodes.firstIndex { $0.id == id } }
-        if refusal.code == .notLeader, let hint, routes[route].replicas.contains(hint), !isUnreachable(hint) {
+        let hint = refusal.leader.flatMap(position(of:))
+        let isUnexpected = refusal.leader != nil && !routes[route].replicas.contains(hint ?? Route.unknown)
+        // The node may have lost its replica. That cannot be told from a failover.
+        let isUrgent = isUnexpected || routes[route].failures > 2 * routes[route].replicas.count
+        doubtMap(now, after: isUrgent ? .zero : MapWatch.leisure, source: isUnexpected ? node : nil)
+        if refusal.code == .notLeader, let hint, !isUnreachable(hint) {
             // The node names itself if it has just won the election.
             setLeader(route, hint, now, &out)
             // Two nodes may name each other as the leader. The backoff keeps a request from going back and forth.
@@ -177,8 +193,8 @@ extension ClientCore {
     }
 
     /// Whether the client suspects the node, or has no usable connection to it and at least one that failed.
-    private func isUnreachable(_ node: Int) -> Bool {
-        if nodes[node].isSuspect { return true }
+    func isUnreachable(_ node: Int) -> Bool {
+        if nodes[node].isSuspect || nodes[node].isNewcomer { return true }
         var failing = false
         for connection in connections where connection.node == node {
             if connection.phase == .ready && !connection.isSuspect { return false }

@@ -54,7 +54,7 @@ extension ClientCore {
     /// Sends a request to its target. Its result is a `CallCompletion` with this token.
     ///
     /// - Parameter repeatable: whether the client sends it again if it does not know whether the first one arrived.
-    /// - Returns: `false` if `maximumPending` requests are pending, or if the topology does not have the target.
+    /// - Returns: `false` if `maximumPending` requests are pending, or if the target cannot exist.
     package mutating func call<R: Request>(
         _ request: R, identity: Int = 0, repeatable: Bool = R.isIdempotent, deadline: MonotonicTime, token: UInt64,
         now: MonotonicTime, _ out: inout ClientOutput
@@ -70,7 +70,9 @@ extension ClientCore {
             guard shard.rawValue < topology.placements.count else { return false }
             route = Int(shard.rawValue)
         case .node(let node):
-            guard let position = topology.nodes.firstIndex(where: { $0.id == node }) else { return false }
+            guard node != .zero else { return false }
+            let position = place(node)
+            if nodes[position].isAbsent { doubtMap(now) }
             route = topology.placements.count + position
         }
         guard let slot = slab.allocate() else { return false }
@@ -150,7 +152,7 @@ extension ClientCore {
     /// `mutating` only so that `self` is passed by reference. A plain method is inlined and copies the whole struct.
     @inline(__always)
     mutating func room(identity: Int, node: Int) -> Int? {
-        let bundle = bundles[identity &* nodes.count &+ node]
+        let bundle = bundles[identity &+ node &* identityCount]
         let width = bundle.count
         for step in 0..<width {
             let index = bundle.lowerBound + (width == 1 ? 0 : (rotation + step) % width)

@@ -20,6 +20,7 @@ extension ClientCore {
         for slot in fired { timerFired(slot, now, &out) }
         watchConnections(now, &out)
         probeSilentLeaders(now, &out)
+        if now >= watch.dueAt { requestMap(now, &out) }
         if !streams.isEmpty { followFeeds(now, &out) }
         pumpAll(now, &out)
     }
@@ -29,6 +30,13 @@ extension ClientCore {
         if slab.entries[index].state == .waiting, let refusal = mismatch(of: Int(slab.entries[index].route)) {
             slab.entries[index].lastRefusal = refusal.code
             return expire(slot, &out)
+        }
+        if slab.entries[index].state == .waiting {
+            let route = Int(slab.entries[index].route)
+            if let refusal = absence(of: route, now) {
+                return end(slot, call: slab.entries[index].inDoubt ? .unknown : .refused(refusal), &out)
+            }
+            if routes[route].leader == Route.unknown || routes[route].isFixed { doubtMap(now) }
         }
         guard now < slab.entries[index].deadline else { return expire(slot, &out) }
         if slab.entries[index].state == .parked { enqueue(slot, front: true) }
@@ -64,6 +72,7 @@ extension ClientCore {
             switch connections[index].phase {
             case .idle: if configuration.keepAllConnected { want(index, now, &out) }
             case .connecting: break
+            case _ where nodes[connections[index].node].isAbsent: drop(index, now, &out)
             case .handshaking:
                 if now - connections[index].lastProgress > configuration.giveUpSilent { drop(index, now, &out) }
             case .ready, .draining:
@@ -140,9 +149,13 @@ extension ClientCore {
                 let route = Int(slab.entries[index].route)
                 if let refusal = mismatch(of: route) { return end(slot, call: .refused(refusal), &out) }
                 let shard = ShardID(UInt16(truncatingIfNeeded: route))
+                let node = nodes[routes[route].replicas[0]]
+                let silence =
+                    node.isNewcomer
+                    ? "node \(node.site.id) has not joined the cluster yet" : "no reply from node \(node.site.id)"
                 let message =
                     routes[route].isFixed
-                    ? "no reply from node \(topology.nodes[routes[route].replicas[0]].id)"
+                    ? silence
                     : code.reason + (shard.isDirectory ? " in the directory" : " in shard \(shard)")
                 return end(slot, call: .refused(Refusal(code, shard: shard, message: message)), &out)
             }

@@ -8,7 +8,7 @@ import Wire
 ///                                ▲    window full,             │
 ///                                │    no leader, backoff       ├─▶ reply ──▶ completions
 ///                                └──── refusal, loss, silence ─┘
-///   tick ───▶ deadlines, suspicion, probes, reconnects
+///   tick ───▶ deadlines, suspicion, probes, reconnects, the cluster map
 /// ```
 ///
 /// Every submitted record ends exactly once, at the latest at its deadline. The client retries requests with the same
@@ -17,21 +17,26 @@ import Wire
 /// Use it from one thread only. Methods append effects to a `ClientOutput`; `flush` returns the bytes to send. After
 /// the buffers have grown to their working size, only `flush` allocates memory.
 package struct ClientCore {
-    package let topology: ClusterTopology
+    /// That of the newest map that the client has seen. Only its nodes and placements change.
+    package internal(set) var topology: ClusterTopology
+    /// The number of that map; 0 = the client still has the topology with which it began.
+    package internal(set) var mapNumber: UInt64 = 0
     package let configuration: ClientConfiguration
     package let identityCount: Int
 
     let topologyDigest: TopologyDigest
     var slab: PendingSlab
     var wheel: TimerWheel
+    var watch: MapWatch
+    /// One for each shard, then one for each node.
     var routes: [Route]
-    /// The lane of (identity, route) is at `identity * routes.count + route`.
+    /// The lane of (identity, route) is at `route * identityCount + identity`.
     var lanes: [Lane]
     var connections: [Connection] = []
-    /// The connections of (identity, node) are at `identity * nodes.count + node`.
+    /// The connections of (identity, node) are at `node * identityCount + identity`.
     var bundles: [Range<Int>] = []
-    /// In the order of the topology.
-    var nodes: [NodeSigns]
+    /// All nodes that the client has heard of. Each keeps its position, also after the map has dropped it.
+    var nodes: [NodeSigns] = []
     /// `outputs` and `decoders` have one element for each connection, in the order of `connections`.
     var outputs: [WireWriter] = []
     var decoders: [FrameDecoder] = []
@@ -66,39 +71,35 @@ package struct ClientCore {
         wheel = TimerWheel(now: now)
         let position = { (id: NodeID) in topology.nodes.firstIndex { $0.id == id } }
         routes = topology.placements.map { Route(replicas: $0.nodes.compactMap(position)) }
-        nodes = [NodeSigns](repeating: NodeSigns(), count: topology.nodes.count)
-        routes += topology.nodes.indices.map { Route(replicas: [$0], isFixed: true) }
         lanes = [Lane](repeating: Lane(), count: identities * routes.count)
         openBatch = [Int32](repeating: Pending.none, count: routes.count)
         random = SeededRandom(seed: configuration.seed)
-        for identity in 0..<identities {
-            for node in topology.nodes.indices {
-                let first = connections.count
-                for _ in stride(from: node, to: width, by: topology.nodes.count) {
-                    connections.append(Connection(identity: identity, node: node))
-                }
-                bundles.append(first..<connections.count)
-            }
+        watch = MapWatch(dueAt: now + configuration.mapInterval)
+        let count = topology.nodes.count
+        for (number, site) in topology.nodes.enumerated() {
+            let node = place(site.id, width: (width - number + count - 1) / count)
+            (nodes[node].site, nodes[node].isAbsent) = (site, false)
         }
-        outputs = [WireWriter](repeating: WireWriter(), count: connections.count)
-        decoders = [FrameDecoder](repeating: FrameDecoder(), count: connections.count)
     }
 
     // MARK: - State for the owner
 
     package var pendingRequests: Int { slab.used }
     package var hasRoom: Bool { slab.used < slab.capacity }
+    /// Every `ConnectionID` is below this. It grows when the cluster gets more nodes.
     package var connectionCount: Int { connections.count }
 
     /// The number of the certificate that this connection uses.
     package func identity(of connection: ConnectionID) -> Int { connections[Int(connection.rawValue)].identity }
     package func node(of connection: ConnectionID) -> TopologyNode {
-        topology.nodes[connections[Int(connection.rawValue)].node]
+        nodes[connections[Int(connection.rawValue)].node].site
     }
     /// Why nodes refuse this client's topology; `nil` = none does.
     package var topologyMismatch: Refusal? { nodes.compactMap(\.mismatch).first }
     /// Number of connections on which requests can be sent.
     package var readyConnections: Int { connections.reduce(0) { $0 + ($1.phase == .ready ? 1 : 0) } }
+    /// Whether all connections to the nodes of the map are ready.
+    package var isFullyConnected: Bool { connections.allSatisfy { $0.phase == .ready || nodes[$0.node].isAbsent } }
 
     /// Opens all connections before the first request needs them.
     package mutating func start(now: MonotonicTime, _ out: inout ClientOutput) {
@@ -132,5 +133,8 @@ package struct ClientCore {
     }
 
     @inline(__always)
-    func laneIndex(_ identity: Int32, _ route: Int32) -> Int { Int(identity) * routes.count + Int(route) }
+    func laneIndex(_ identity: Int32, _ route: Int32) -> Int { Int(route) * identityCount + Int(identity) }
+
+    @inline(__always)
+    func bundleIndex(_ identity: Int, _ node: Int) -> Int { node &* identityCount &+ identity }
 }

@@ -10,7 +10,7 @@ package struct ClientConfiguration: Sendable {
     /// Maximum number of pending requests. Further ones are not accepted.
     package var maximumPending = 262_144
     /// Number of connections of each identity, spread over the nodes; `nil` = one to each node. There must be at least
-    /// one to each node, because any node may lead.
+    /// one to each node, because any node may lead. A node that is added later gets as many as the others have.
     package var connections: Int?
     /// Keeps a connection to every node, so that a change of leader needs no handshake. Otherwise connects when needed.
     package var keepAllConnected = true
@@ -38,6 +38,9 @@ package struct ClientConfiguration: Sendable {
     package var backoffMaximum = Span.milliseconds(50)
     /// Longest backoff between two attempts to connect.
     package var reconnectMaximum = Span.milliseconds(500)
+    /// How often the client requests the cluster map without a cause. It must learn of new nodes before all those that
+    /// it knows are gone.
+    package var mapInterval = Span.seconds(10)
     /// Seed for the jitter of backoffs.
     package var seed: UInt64 = 1
 

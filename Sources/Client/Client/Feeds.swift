@@ -90,6 +90,8 @@ struct FeedStream {
     var connection: Int?
     /// The replica to try next, as a position in the shard's list.
     var replica = 0
+    /// The leader that a refusal has named, as a position in `ClientCore.nodes`. It is tried before `replica`.
+    var leader: Int?
     /// Failed attempts in a row.
     var failures = 0
     var retryAt: MonotonicTime

@@ -11,11 +11,11 @@ import Wire
 ///   one probe in flight, everything else waits in the lanes
 /// ```
 struct Route {
-    /// The nodes that hold replicas, as positions in the topology. A fixed route has one node.
+    /// The nodes that the map wants, as positions in `ClientCore.nodes`. A fixed route has one node.
     var replicas: [Int]
     /// The route of a `RequestTarget.node`. It always goes to this node, so no leader is needed.
     var isFixed = false
-    /// Position of the leader's node, or `Route.unknown`.
+    /// Position of the leader's node, or `Route.unknown`. While a replica moves, it may be none of `replicas`.
     var leader: Int
     /// The position in `replicas` of the node to try next, while the leader is unknown.
     var nextReplica = 0
@@ -33,7 +33,7 @@ struct Route {
     var waiting = 0
     /// Number of requests that were sent and have not ended.
     var inflight = 0
-    /// The node that last refused a request because its disk is full, as a position in the topology, and when.
+    /// The node that last refused a request because its disk is full, as a position in `ClientCore.nodes`, and when.
     var fullDisk: (node: Int, at: MonotonicTime)?
 
     static let unknown = -1
@@ -48,6 +48,11 @@ struct Route {
 
 /// What the client knows about one node, from all connections to it.
 struct NodeSigns {
+    var site: TopologyNode
+    /// The client's map does not have the node, so the client does not connect to it.
+    var isAbsent = true
+    /// The node has not joined the cluster yet. It gets only the requests that name it.
+    var isNewcomer = false
     var lastHeard = MonotonicTime(0)
     /// The shortest time in which the node has replied to a hello. Before the first reply, the client expects a second.
     var distance = MonotonicTime.Span.seconds(1)

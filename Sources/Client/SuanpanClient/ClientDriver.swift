@@ -45,7 +45,7 @@ package final class ClientDriver: NIOScheduledCallbackHandler {
     package private(set) var errors: [String] = []
     /// Why connections with one of the certificates are refused at the moment. `nil` = they are not.
     package var refusal: String? {
-        core.readyConnections == core.connectionCount ? nil : identities.compactMap(\.refusal).first
+        core.isFullyConnected ? nil : identities.compactMap(\.refusal).first
     }
 
     /// While it is set, the driver reads nothing and the core's time stands still. What the nodes send waits in the
@@ -213,6 +213,8 @@ package final class ClientDriver: NIOScheduledCallbackHandler {
 extension ClientDriver: SecureConnectionDelegate {
     private func dial(_ connection: ConnectionID) {
         guard !isClosed else { return }
+        // The cluster may have got more nodes.
+        links += repeatElement(nil, count: core.connectionCount - links.count)
         let node = core.node(of: connection).id
         if dialled[node, default: []].count >= Self.dialsOfNode { return undialled.append(connection) }
         dialled[node, default: []].insert(connection)

@@ -1,7 +1,15 @@
 import ClearingModel
 import Client
 import NIOCore
+import Synchronization
 import Wire
+
+/// The topology of the newest map that a session has seen, for other threads.
+final class SharedTopology: Sendable {
+    let value: Mutex<ClusterTopology>
+
+    init(_ topology: ClusterTopology) { value = Mutex(topology) }
+}
 
 /// A `ClientDriver`, and those who wait for its results. It belongs to one event loop.
 final class Session: ClientDriverOwner {
@@ -21,14 +29,18 @@ final class Session: ClientDriverOwner {
     /// The sessions of event streams. They end with this one.
     var streams: [UInt64: Bound] = [:]
     private(set) var isClosed = false
+    private var shared: SharedTopology?
+    private var sharedMapNumber: UInt64 = 0
 
     static func start(
-        on loop: any EventLoop, topology: ClusterTopology, identities: [ClientIdentity]
+        on loop: any EventLoop, topology: ClusterTopology, identities: [ClientIdentity],
+        sharing shared: SharedTopology? = nil
     ) throws(ClientError) -> Bound {
         var configuration = ClientConfiguration()
         configuration.keepAllConnected = false
         configuration.maximumPending = 65_536
         let session = Session()
+        session.shared = shared
         do {
             session.driver = try ClientDriver(
                 loop: loop, topology: topology, identities: identities, configuration: configuration, owner: session)
@@ -104,7 +116,11 @@ final class Session: ClientDriverOwner {
 
     // MARK: - Results
 
-    func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {}
+    func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
+        guard driver.core.mapNumber != sharedMapNumber else { return }
+        sharedMapNumber = driver.core.mapNumber
+        shared?.value.withLock { $0 = driver.core.topology }
+    }
 
     func driver(_ driver: ClientDriver, ended output: ClientOutput) {
         for (token, event) in output.feeds {

@@ -8,13 +8,14 @@ import Wire
 /// A connection to a Suanpan cluster, with one certificate.
 ///
 /// Make one client with ``connect(to:authority:certificate:key:revocations:timeout:)``, and share it between all tasks.
-/// It sends each request to the leader of its shard, follows failovers, and reconnects by itself. Concurrent calls
-/// share writes to the sockets. Up to 65,536 calls may be open; further ones are refused as `overloaded`.
+/// It sends each request to the leader of its shard, follows failovers, and reconnects by itself. It also follows
+/// the cluster when nodes come and go. Concurrent calls share writes to the sockets.
+/// Up to 65,536 calls may be open; further ones are refused as `overloaded`.
 ///
 /// Cancelling a task ends its call at once, with ``ClientError/Cause/cancelled``. It does not cancel a payment.
 public final class SuanpanClient: Sendable {
-    /// The cluster's nodes, shards and calendar.
-    public let topology: ClusterTopology
+    /// The cluster's nodes, shards and calendar. Nodes and placements follow the cluster, some seconds late at most.
+    public var topology: ClusterTopology { shared.value.withLock { $0 } }
     /// How long a call retries before it throws, unless it is given a time of its own.
     public let timeout: Duration
     /// The participants that the certificate names, in ascending order. Operators and regulators have none.
@@ -22,22 +23,23 @@ public final class SuanpanClient: Sendable {
 
     let identities: [ClientIdentity]
     let session: Session.Bound
+    private let shared: SharedTopology
     private let lastToken = Atomic<UInt64>(0)
 
-    /// Connects only when a call needs it.
+    /// Connects only when a call needs it, or after some seconds to request the cluster map.
     ///
     /// - Parameter identities: certificates for `subscribe`. All other calls use the first one.
     package init(
         topology: ClusterTopology, identities: [ClientIdentity], timeout: Duration = .seconds(10)
     ) throws(ClientError) {
-        self.topology = topology
+        shared = SharedTopology(topology)
         self.identities = identities
         self.timeout = timeout
         let roles = identities[0].credentials.uris.compactMap { CertificateHolder(uri: $0, cluster: topology.cluster) }
         participants = Authority(roles: roles).participants
         // This group never ends, so a call after `close` still finds its event loop.
         let loop = MultiThreadedEventLoopGroup.singleton.next()
-        session = try Session.start(on: loop, topology: topology, identities: identities)
+        session = try Session.start(on: loop, topology: topology, identities: identities, sharing: shared)
     }
 
     deinit {

@@ -134,7 +134,7 @@ final class LoadEngine: ClientDriverOwner {
         switch phase {
         case .connecting(let since):
             let ready = driver.core.readyConnections
-            let isComplete = ready == driver.core.connectionCount && silentFeeds.isEmpty
+            let isComplete = driver.core.isFullyConnected && silentFeeds.isEmpty
             let isReady = isComplete || (ready > 0 && now - since > .seconds(3))
             if stopIfRequested(now) || isReady {
                 isWaitReported = false
