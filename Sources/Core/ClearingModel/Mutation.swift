@@ -98,7 +98,7 @@
         case closedDayDropsUnsealedSlots
         /// A learner replaces a live voter before it has the old entries.
         case promoteBeforeBackfill
-        /// A removed replica forgets its term and its log.
+        /// A removed replica forgets the term and the vote that its log had.
         case removalForgetsLog
         /// A rebalance also makes moves that gain nothing.
         case balanceWithoutGain

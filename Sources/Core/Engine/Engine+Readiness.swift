@@ -1,21 +1,36 @@
 extension Engine {
     /// Why no other node may stop yet, one line for each reason, with what to do. Empty = this node is ready: it has
-    /// all its replicas, and each of them votes, has heard from a leader in this process, and has caught up.
+    /// all its replicas, and each of them votes, has heard from a leader in this process, has caught up, and lacks
+    /// nothing that a peer has.
     package var unreadiness: [String] {
         guard isRunning else { return ["recovering or stopping"] }
-        let replicas = groups.all.compactMap { group -> String? in
+        if isDropped { return ["it is decommissioned; do: stop it"] }
+        let asleep = map.shards(of: me.node).filter { groups[$0] == nil }
+        if !asleep.isEmpty { return ["it is getting new replicas; do: wait"] }
+        let replicas = groups.all.filter { !$0.isLeftOver }.compactMap { group -> String? in
             let name = "\(group.shard.isDirectory ? "" : "shard ")\(group.shard)"
             if let notVoting = notVoting(group.shard) { return "\(name): \(notVoting.why); do: \(notVoting.advice)" }
             // If no peer has the runs, waiting would not help.
             if missingRunRecords(of: group.shard) > 0, !wholePeers(of: group).isEmpty {
                 return "\(name): it is fetching runs; do: wait"
             }
+            if isBackfilling(group) { return "\(name): it is fetching old entries; do: wait" }
             if group.catchUp.isLevel(now: now) { return nil }
             return "\(name): \(group.raft.leaderIsLive ? "it is catching up" : "it has no leader yet"); do: wait"
         }
         return replicas
             + unmetMembers.map {
                 "node \($0.node) runs, but is not connected: \($0.absence ?? "?"); do: check names and addresses"
+            }
+    }
+
+    /// Whether the replica lacks old entries, and a peer lacks fewer.
+    private func isBackfilling(_ group: Group) -> Bool {
+        let missing = report(of: group).missingEntries
+        return missing > 0
+            && peers.contains { peer in
+                guard let theirs = peer.report?[group.shard] else { return false }
+                return theirs.progress > .unfit && theirs.missingEntries < missing
             }
     }
 

@@ -9,13 +9,13 @@ extension Engine {
 
     /// The commands for a node whose data is of no use to its shards any more.
     static func newDisk(for node: NodeID) -> String {
-        "suanpan cluster kill \(node); then suanpan cluster rejoin \(node) --wipe"
+        "suanpan cluster restart \(node) --wipe"
     }
 
     /// Why this node's replica of a shard is not voting: the others cannot rely on it for their quorum. `nil` = it
     /// votes, or this node has no replica of the shard.
     package func notVoting(_ shard: ShardID) -> NodeStatus.NotVoting? {
-        guard let group = groups[shard] else { return nil }
+        guard let group = groups[shard], !group.isLeftOver else { return nil }
         let fence = group.raft.fence
         let anew = Self.newDisk(for: me.node)
         if group.raft.halted != nil {
@@ -26,7 +26,7 @@ extension Engine {
         }
         if peers.count(where: \.hasOtherTopology) * 2 > peers.count {
             return NodeStatus.NotVoting(
-                "most nodes have another topology; its log names the key", do: "correct topology.yaml; then \(anew)")
+                "most nodes belong to another founding of the cluster", do: anew)
         }
         let awaited = group.raft.awaitedForBootstrap
         if !awaited.isEmpty {
@@ -35,10 +35,11 @@ extension Engine {
                 "its disk is new, and the shard needs node \(nodes) to bootstrap",
                 do: "start it; if there was data, and its disks are lost: suanpan cluster recover")
         }
-        if !group.raft.membership.contains(me) {
-            return NodeStatus.NotVoting(
-                "its disk is new, and no leader has added it to the shard",
-                do: "suanpan cluster rejoin \(me.node) --incarnation \(me.incarnation)")
+        if !group.raft.membership.contains(me), me.incarnation < map.incarnation(of: me.node) {
+            return NodeStatus.NotVoting("another disk has replaced this one", do: anew)
+        }
+        if group.part == .learner {
+            return NodeStatus.NotVoting("it is a learner, and is catching up", do: "wait until it has all entries")
         }
         if group.lacksState {
             return NodeStatus.NotVoting("its checkpoints are damaged", do: "wait until the leader has sent a snapshot")
@@ -47,9 +48,6 @@ extension Engine {
         if damaged > 0 {
             return NodeStatus.NotVoting(
                 "\(damaged) entries of its log are damaged", do: "wait until other nodes have sent them")
-        }
-        if group.part == .learner {
-            return NodeStatus.NotVoting("it is a learner, and is catching up", do: "wait until it has all entries")
         }
         if isDiskFull {
             return NodeStatus.NotVoting("its disk is full", do: "free space on node \(me.node)", stores: true)
@@ -124,17 +122,18 @@ extension Engine {
     }
 
     private func clusterReply() -> ClusterReply {
-        var topology = configuration.topology
+        var map = map
         // Operators may have changed the calendar since the cluster was created.
-        topology.calendar = directory?.ledger.calendar ?? groups.clearing.first?.ledger.calendar ?? topology.calendar
-        return ClusterReply(replica: me, topology: topology, groups: groupStatuses())
+        let newest = groups.all.max { $0.ledger.directoryVersion < $1.ledger.directoryVersion }
+        map.topology.calendar = newest?.ledger.calendar ?? map.topology.calendar
+        return ClusterReply(replica: me, map: map, groups: groupStatuses())
     }
 
     /// The state of every group as this node knows it. Used for the `cluster` message and for `/status`.
     package func groupStatuses() -> [GroupStatus] {
         configuration.topology.placements.map { placement in
             let known = leaders[placement.shard]
-            guard let group = groups[placement.shard] else {
+            guard let group = groups[placement.shard], !group.isLeftOver else {
                 return GroupStatus(
                     shard: placement.shard, part: .none, leader: known?.node, term: known?.term ?? .zero,
                     commit: .zero, applied: .zero, replicas: [])

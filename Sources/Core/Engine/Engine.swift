@@ -56,6 +56,8 @@ package final class Engine {
     var isDiskFull = false
     /// Free bytes in the file system of the data directory, as last measured.
     package internal(set) var freeBytes: UInt64?
+    /// The memory that the process may still take. The node sets it about once a second.
+    package var freeMemoryBytes: UInt64?
     /// The newest settlement windows that this node has heard of. See `learn`.
     package internal(set) var windows = WindowState.first
 
@@ -71,6 +73,8 @@ package final class Engine {
     var groups: GroupTable
     /// Shards whose checkpoints are being loaded while the node starts.
     var recovering: [RecoveredShard] = []
+    /// Removed replicas, oldest first, until the new start of their log is durable.
+    var removals: [(shard: ShardID, begins: LogSequence)] = []
     /// Position of the group with which `checkpointLaggards` continues.
     var nextLaggard = 0
     /// Effects that the last called Raft replica has returned.
@@ -83,7 +87,7 @@ package final class Engine {
     var connections = ConnectionTable()
     var clientLimits = ClientLimits()
     let topologyDigest: TopologyDigest
-    let peers: [Peer]
+    var peers: [Peer]
     var leaders: LeaderTable
     var linkWatch = LinkWatch()
     var clientReach: ClientReach
@@ -101,6 +105,9 @@ package final class Engine {
     let pageReads = PageReads()
     let windowWatch = WindowWatch()
     let housekeeping: Housekeeping
+    let maps: MapKeeper
+    let moves = Moves()
+    let planning = MapPlanning()
 
     enum Phase { case starting, running, stopping, failed }
 
@@ -111,6 +118,14 @@ package final class Engine {
         case repair(RepairRequest, NodeID)
         /// Old entries for subscribers.
         case past(ClearingShard, PastRead)
+
+        /// The group that gets the entries.
+        var group: Group? {
+            switch self {
+            case .apply(let group), .follower(let group, _): group
+            case .repair, .past: nil
+            }
+        }
     }
 
     package init(configuration: EngineConfiguration, now: MonotonicTime, wall: WallTime) {
@@ -125,19 +140,22 @@ package final class Engine {
         clientReach = ClientReach(now: now)
         clock = SteadyClock(now: now, wall: wall)
         random = SeededRandom(seed: configuration.seed)
-        var topology = configuration.topology
-        topology.retainedDays = configuration.ledgerOptions.retainedClosedDays
-        topologyDigest = TopologyDigest(topology)
+        let (map, topology) = (configuration.map, configuration.topology)
+        let shards = topology.placements.map(\.shard)
+        maps = MapKeeper(map)
+        topologyDigest = TopologyDigest(map)
         groups = GroupTable(shards: topology.placements.count)
         queries = Queries(shards: topology.placements.count)
         subscriptions = Subscriptions(secret: configuration.secret)
         leaders = LeaderTable(shards: topology.placements.count)
-        peers = topology.nodes.filter { $0.id != configuration.replica.node }.map { Peer(node: $0.id) }
+        let nodes = map.topology.nodes.map(\.id)
+        let others = nodes.filter { $0 != configuration.replica.node }
+        peers = others == nodes ? [] : others.map { Peer(node: $0, now: now) }
         log = NodeLog(
-            cluster: topology.cluster, me: configuration.replica, shards: configuration.shards,
+            cluster: topology.cluster, me: configuration.replica, shards: shards,
             options: configuration.logOptions)
         runs = RunStore(
-            cluster: topology.cluster, shards: configuration.shards.filter { !$0.isDirectory },
+            cluster: topology.cluster, shards: shards.filter { !$0.isDirectory },
             runRecords: configuration.ledgerOptions.runRecords, options: configuration.runOptions)
     }
 
@@ -157,7 +175,7 @@ package final class Engine {
         if runs.complete(completion) {
             if runs.repair != nil { runCopier.goOn(in: self) }
             hasRunProgress = true
-        } else {
+        } else if !maps.files.complete(completion) {
             log.complete(completion, ops: &effects.disk, events: &logEvents.waiting)
         }
         drainLogEvents()
@@ -203,6 +221,7 @@ package final class Engine {
         subscriptions.tick(in: self)
         closeIdleLog()
         housekeeping.runIfDue(in: self)
+        moves.tick(in: self)
         backfill.goOn(in: self)
     }
 
@@ -268,6 +287,7 @@ package final class Engine {
     /// Returns the effects that were collected since the last call.
     package func takeEffects() -> EngineEffects {
         runs.drain(to: &effects.disk)
+        maps.files.drain(to: &effects.disk)
         var taken = EngineEffects()
         swap(&taken, &effects)
         return taken

@@ -5,7 +5,10 @@ import LogStore
 /// The settings of an engine. They do not change after the start.
 package struct EngineConfiguration: Sendable {
     package var replica: ReplicaID
-    package var topology: ClusterTopology
+    /// The map with which the node starts.
+    package let map: ClusterMap
+    /// What never changes: `map.fixed`. `Engine.map` has the present nodes and placements.
+    let topology: ClusterTopology
     /// Seed for all random choices, such as election timeouts.
     package var seed: UInt64
     /// New random bits for this start. If this node is the first leader of a new cluster's directory, they become the
@@ -39,20 +42,19 @@ package struct EngineConfiguration: Sendable {
     /// log could not delete its old segments.
     package var checkpointLagSegments: UInt64 = 4
 
-    /// - Parameter ledgerOptions: with `nil`, the usual ones, with the topology's number of retained days.
+    /// - Parameter ledgerOptions: with `nil`, the usual ones, with the map's number of retained days.
     package init(
-        replica: ReplicaID, topology: ClusterTopology, seed: UInt64, secret: ClusterSecret,
+        replica: ReplicaID, map: ClusterMap, seed: UInt64, secret: ClusterSecret,
         logOptions: NodeLog.Options = NodeLog.Options(), ledgerOptions: LedgerOptions? = nil
     ) {
         precondition(secret != .none, "a secret is random")
         self.replica = replica
-        self.topology = topology
+        self.map = map
+        topology = map.fixed
         self.seed = seed
         self.secret = secret
         self.logOptions = logOptions
         self.ledgerOptions = ledgerOptions ?? LedgerOptions(retainedClosedDays: topology.retainedDays)
     }
 
-    /// The groups that this node may hold a replica of, in order.
-    var shards: [ShardID] { topology.placements.filter { $0.nodes.contains(replica.node) }.map(\.shard) }
 }

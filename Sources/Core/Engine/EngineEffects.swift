@@ -1,5 +1,6 @@
 import ClearingModel
 import LogStore
+import Wire
 
 /// Identifies one TLS connection of this node. A new connection may use the slot of an old one, but gets another
 /// generation.
@@ -22,11 +23,14 @@ package struct EngineEffects: Sendable {
     /// Connections to end at once, because the other side does not respond.
     package var abort: [ConnectionID] = []
     package var events: [EngineEvent] = []
+    /// Operators' requests that the node serves itself, with `Engine.reply` or `Engine.decline`.
+    package var nodeRequests: [(NodeRequest, ReplyAddress)] = []
     /// An internal error or an unusable data directory. The process prints this text and ends.
     package var fatal: EngineFailure?
 
     package var isEmpty: Bool {
-        disk.isEmpty && dirty.isEmpty && close.isEmpty && abort.isEmpty && events.isEmpty && fatal == nil
+        disk.isEmpty && dirty.isEmpty && close.isEmpty && abort.isEmpty && events.isEmpty && nodeRequests.isEmpty
+            && fatal == nil
     }
 
     /// Removes all effects and keeps the memory of the large lists.
@@ -36,6 +40,7 @@ package struct EngineEffects: Sendable {
         if !close.isEmpty { close = [] }
         if !abort.isEmpty { abort = [] }
         if !events.isEmpty { events = [] }
+        if !nodeRequests.isEmpty { nodeRequests = [] }
         fatal = nil
     }
 }

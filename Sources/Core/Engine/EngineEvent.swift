@@ -25,6 +25,13 @@ package struct EngineEvent: Sendable {
         case clockAheadOfLog = "clock_ahead_of_log"
         case nodeStalled = "node_stalled"
         case operation = "operator_command"
+        // The map
+        case nodeWaiting = "node_waiting"
+        case nodeAdmitted = "node_admitted"
+        case nodeDropped = "node_dropped"
+        case mapPlanned = "map_planned"
+        case mapChanged = "map_changed"
+        case mapNotWritten = "map_failed"
         // Links
         case peerConnected = "peer_connected"
         case peerLeft = "peer_left"
@@ -49,16 +56,15 @@ package struct EngineEvent: Sendable {
         case creditsHalted = "credits_halted"
         case creditsCorrected = "credits_corrected"
         case membership = "membership_committed"
-        case membershipChangeDeferred = "membership_deferred"
         case membershipFromCheckpoint = "membership_restored"
-        case replicaReplaced = "replica_replaced"
+        case learnerPromoted = "learner_promoted"
+        case replicaRemoved = "replica_removed"
         case replicaCameBackEmpty = "replica_empty"
         case replicaQuarantined = "replica_quarantined"
         case replicaHalted = "replica_halted"
         case replicaFenced = "replica_fenced"
         case fence = "fence_changed"
         case bootstrapWaiting = "bootstrap_waiting"
-        case notMember = "replica_not_member"
         case unsafeRecovery = "unsafe_recovery"
         case stateMismatch = "state_mismatch"
         case peerStateMismatch = "peer_state_mismatch"
@@ -104,6 +110,12 @@ package struct EngineEvent: Sendable {
             case .clockAheadOfLog: (.error, "the clock is days ahead of the log; payments wait")
             case .nodeStalled: (.notice, "this node stalled, and sent nothing for a while")
             case .operation: (.notice, "an operator sent a command")
+            case .nodeWaiting: (.notice, "this node waits for an incarnation or a map")
+            case .nodeAdmitted: (.notice, "a node on an empty disk has got an incarnation")
+            case .nodeDropped: (.notice, "this node is decommissioned, and may be stopped")
+            case .mapPlanned: (.notice, "the planner changes the cluster map")
+            case .mapChanged: (.info, "this node uses a new cluster map")
+            case .mapNotWritten: (.error, "cluster map not written; this node keeps its old one")
             case .peerConnected: (.info, "peer connected")
             case .peerLeft: (.info, "peer shut down")
             case .peerLost: (.warning, "connection to peer lost")
@@ -126,16 +138,15 @@ package struct EngineEvent: Sendable {
             case .creditsHalted: (.error, "a credit stream has halted; no settlement window can close")
             case .creditsCorrected: (.warning, "credits from another shard were corrected by its totals")
             case .membership: (.notice, "membership committed")
-            case .membershipChangeDeferred: (.debug, "membership change deferred")
             case .membershipFromCheckpoint: (.warning, "membership taken from the checkpoint")
-            case .replicaReplaced: (.notice, "replica replaced")
+            case .learnerPromoted: (.notice, "a learner becomes a voter")
+            case .replicaRemoved: (.notice, "replica removed; its state is deleted")
             case .replicaCameBackEmpty: (.warning, "replica came back empty; not voting until it has caught up")
             case .replicaQuarantined: (.error, "replica lost acknowledged entries; not voting")
             case .replicaHalted: (.error, "replica halted")
             case .replicaFenced: (.error, "replica fenced")
             case .fence: (.notice, "the replica's fence has changed")
             case .bootstrapWaiting: (.warning, "shards on new disks wait for all their nodes")
-            case .notMember: (.warning, "no leader has added this replica")
             case .unsafeRecovery: (.error, "unsafe recovery: this replica is now the only member")
             case .stateMismatch: (.error, "two replicas hold different states")
             case .peerStateMismatch: (.error, "a peer holds a different state")
@@ -187,7 +198,10 @@ package struct EngineEvent: Sendable {
             switch self {
             case .clockJump: .clockLeapt
             case .linkSilent: .silentLinkEnded
-            case .replicaReplaced: .replicaReplaced
+            case .learnerPromoted: .learnerPromoted
+            case .replicaRemoved: .replicaRemoved
+            case .nodeAdmitted: .nodeAdmitted
+            case .nodeDropped: .nodeDropped
             case .replicaCameBackEmpty: .cameBackEmpty
             case .damagedRecords: .damageFound
             case .damageRepaired: .entriesRepaired

@@ -28,7 +28,6 @@ final class Housekeeping {
     func runIfDue(in engine: Engine) {
         guard isDue(engine.now) else { return }
         engine.log.checkFreeSpace(&engine.effects.disk)
-        for group in engine.groups.all { engine.continueReplacement(of: group) }
         engine.watchClientReach()
         if engine.isDiskFull || engine.clientReach.isUnreached { transferAllLeaderships(in: engine) }
         for shard in engine.groups.clearing where shard.isReady && shard.missingRunRecords > 0 {
@@ -61,7 +60,9 @@ final class Housekeeping {
         }
     }
 
-    private func transferLeadership(of group: Group, among nodes: [NodeID], in engine: Engine) {
+    /// - Returns: whether one of these nodes is fit to lead.
+    @discardableResult
+    func transferLeadership(of group: Group, among nodes: [NodeID], in engine: Engine) -> Bool {
         // Clients certainly reach a node that keeps sending them here.
         func rank(_ follower: FollowerStatus) -> (Int, Int, LogIndex) {
             let peer = engine.peer(follower.replica.node)
@@ -75,25 +76,15 @@ final class Housekeeping {
                 && engine.peer($0.replica.node)?.mayLead == true
                 && engine.now - $0.lastHeard < Limits.electionTimeoutMinimum
         }
-        guard let target = fit.max(by: { rank($0) < rank($1) })?.replica else { return }
+        guard let target = fit.max(by: { rank($0) < rank($1) })?.replica else { return false }
         engine.raft(of: group) { $0.transferLeadership(to: target, now: engine.now, &$1) }
+        return true
     }
 
-    /// Reports once why groups on new disks do not bootstrap. Either no leader has accepted this replica, or other
-    /// nodes are still missing: such a group starts only when all its replicas have started
+    /// Reports once why groups on new disks do not bootstrap. Such a group starts only when all its replicas have started
     /// (RaftReplica+Bootstrap.swift).
     private func reportBootstrapWait(in engine: Engine) {
         guard !hasReportedBootstrapWait, engine.now - startedAt >= .seconds(5) else { return }
-        let strange = engine.groups.all.filter { !$0.raft.membership.contains(engine.me) && $0.raft.lastIndex == .zero }
-        if !strange.isEmpty {
-            hasReportedBootstrapWait = true
-            engine.emit(
-                .notMember,
-                [
-                    "shards": strange.map(\.shard.description).joined(separator: " "),
-                    "action": "suanpan cluster rejoin \(engine.me.node) --incarnation \(engine.me.incarnation)",
-                ])
-        }
         let waiting = engine.groups.all.filter { !$0.raft.awaitedForBootstrap.isEmpty }
         guard !waiting.isEmpty else { return }
         hasReportedBootstrapWait = true
@@ -151,15 +142,14 @@ final class Housekeeping {
     /// date for a while (`Limits.preferredLeaderStable`). After each try, the shard waits twice as long before the next
     /// one, but never longer than a minute.
     private func returnPreferredLeaders(in engine: Engine) {
-        for group in engine.groups.all where group.isLeader && group.placement.preferredLeader != engine.me.node {
+        for group in engine.groups.all where group.isLeader && group.wanted.first != engine.me.node {
             guard engine.now - group.lastPreferredTry >= group.preferredBackOff,
                 let target = group.raft.wantsPreferredTransfer, let peer = engine.peer(target.node), peer.mayLead,
                 peer.isWhole(group.shard)
             else { continue }
             // A shard that clients use does not go to a node that none of them has found yet.
             if peer.notice?.isUntried == true, engine.clientReach.isInUse { continue }
-            group.lastPreferredTry = engine.now
-            group.preferredBackOff = min(group.preferredBackOff * 2, .seconds(60))
+            group.noteTransferTry(now: engine.now)
             engine.emit(.returnsToPreferredLeader, of: group.shard, ["to": "\(target.node)"])
             engine.raft(of: group) { $0.transferLeadership(to: target, now: engine.now, &$1) }
             return

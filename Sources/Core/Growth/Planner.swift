@@ -203,10 +203,11 @@ package struct Planner {
             guard let site = map.topology.node(source.node) else { continue }
             var best: (peak: Double, change: PlannedChange)?
             for shard in map.shards(of: source.node) where settled.contains(shard) {
-                for target in targets(for: shard, from: source.node) where !receiving.contains(target.id) {
-                    let after = (fills.first { $0.node == target.id }?.fill ?? 0) + weight(shard)
+                for (node, fill) in fills where !receiving.contains(node) {
+                    let after = fill + weight(shard)
                     let peak = max(after, source.fill - weight(shard))
                     guard gains(after, over: source.fill), peak < best?.peak ?? .infinity,
+                        let target = spares(for: shard).first(where: { $0.id == node }), hasRoom(node, for: shard),
                         neighbours(shard, from: site.id, to: target) <= neighbours(shard, from: site.id, to: site)
                     else { continue }
                     best = (peak, .move(shard, from: source.node, to: target.id))

@@ -64,26 +64,34 @@ extension Census {
         }
     }
 
-    /// The next map with an operator's edit, and what follows from it.
+    /// The next map with an operator's edit.
     ///
     /// - Throws: if the edit is wrong, or a decommission could not finish.
+    package func checked(_ edit: MapEdit) throws(MapEditError) -> ClusterMap {
+        let next = try map.applying(edit)
+        guard case .decommission(let nodes) = edit else { return next }
+        var census = self
+        census.map.wantsRebalance = false
+        // It must not take away the place that an earlier decommission needs, either.
+        let stuck = Preview(census).end.leaving
+        census.map.leaving = next.leaving
+        let preview = Preview(census)
+        guard let kept = preview.end.leaving.first(where: { nodes.contains($0) || !stuck.contains($0) })
+        else { return next }
+        let reason = preview.blockers.first { $0.contains("node \(kept):") } ?? preview.blockers.first
+        throw MapEditError(reason ?? "node \(kept) cannot give away its replicas")
+    }
+
+    /// The same as `checked`, and what follows from the edit.
     package func applying(_ edit: MapEdit) throws(MapEditError) -> (map: ClusterMap, preview: Preview) {
         var after = self
-        after.map = try map.applying(edit)
+        after.map = try checked(edit)
         if case .add(let nodes, _) = edit {
             after.reports += nodes.map {
                 NodeReport(replica: ReplicaID(node: $0.id, incarnation: .first), mapNumber: after.map.number)
             }
         }
-        let preview = Preview(after)
-        guard case .decommission(let nodes) = edit, !preview.end.leaving.isEmpty else { return (after.map, preview) }
-        // It must not take away the place that an earlier decommission needs, either.
-        let stuck = Preview(self).end.leaving
-        if let kept = preview.end.leaving.first(where: { nodes.contains($0) || !stuck.contains($0) }) {
-            let reason = preview.blockers.first { $0.contains("node \(kept):") } ?? preview.blockers.first
-            throw MapEditError(reason ?? "node \(kept) cannot give away its replicas")
-        }
-        return (after.map, preview)
+        return (after.map, Preview(after))
     }
 }
 

@@ -6,6 +6,9 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
     /// Which node the directory belongs to, and the log's generation.
     case identity
     case identityTemporary
+    /// See `MapFile`.
+    case map
+    case mapTemporary
     /// A segment of the log. The first segment has the number 1. The segment with the highest number is the active one.
     case segment(UInt64)
     /// The next segment, prepared in advance. It becomes a `segment` when it is renamed.
@@ -31,6 +34,8 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .identity: "identity"
         case .identityTemporary: "identity.new"
+        case .map: "map"
+        case .mapTemporary: "map.new"
         case .segment(let number): "segment-\(Self.padded(number, 10)).log"
         case .spareSegment: "segment.spare"
         case .checkpoint(let shard, let index):
@@ -55,7 +60,8 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
         let shard = ShardID(UInt16(truncatingIfNeeded: numbers[0]))
         let index = LogIndex(numbers[1])
         var names: [FileName] = [
-            .identity, .identityTemporary, .segment(numbers[0]), .spareSegment, .checkpoint(shard, index),
+            .identity, .identityTemporary, .map, .mapTemporary, .segment(numbers[0]), .spareSegment,
+            .checkpoint(shard, index),
             .checkpointTemporary(shard), .snapshotIncoming(shard, index),
         ]
         if numbers.count == 6, numbers[1] < numbers[2], numbers[2] <= Ordinal.count {

@@ -178,9 +178,8 @@ package enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
         return error.code == DiskError.noSpaceCode || error.code == DiskError.unreadableCode
     }
 
-    /// The command depends on where the node runs, and the start on an empty directory names it.
     private static let anew =
-        "empty the data directory and start the node again; it then names the command that brings it back"
+        "empty the data directory and start the node again; it then joins with a new incarnation"
 
     package var description: String {
         switch self {

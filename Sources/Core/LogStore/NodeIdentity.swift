@@ -1,8 +1,8 @@
 import ClearingModel
 import Wire
 
-/// Which node a data directory belongs to. The directory gets this identity when it is prepared for the node. A node
-/// refuses a directory without an identity. So a node never takes an empty new disk for its old one.
+/// Which node a data directory belongs to. An empty directory gets an identity only from `cluster init`, or with a
+/// new incarnation. So a node never takes an empty new disk for its old one.
 package struct NodeIdentity: Hashable, Sendable {
     package var cluster: ClusterID
     package var replica: ReplicaID
@@ -19,6 +19,18 @@ package struct NodeIdentity: Hashable, Sendable {
     package init?(_ bytes: [UInt8]) {
         guard let file = bytes.withUnsafeBytes({ FileHeader(identityFile: $0) }) else { return nil }
         self = file.owner
+    }
+
+    /// The replica that an identity file names; `nil` if both copies in the file are damaged.
+    ///
+    /// - Throws: if the file is of another cluster, node or format version.
+    package static func replica(
+        in bytes: UnsafeRawBufferPointer, cluster: ClusterID, node: NodeID
+    ) throws(RecoveryError) -> ReplicaID? {
+        guard let header = FileHeader(identityFile: bytes) else { return nil }
+        let replica = ReplicaID(node: node, incarnation: header.owner.replica.incarnation)
+        try NodeIdentity(cluster: cluster, replica: replica).check(header, of: .identity)
+        return replica
     }
 
     /// The bytes of the identity file: two copies of the same block, with the last generation.

@@ -26,7 +26,7 @@ import Raft
 package struct NodeLog {
     /// The version in the headers of all files. It changes with every format in the directory, also with
     /// `EntryHeader.schema`. Write batches have their own version.
-    package static let formatVersion: UInt32 = 7
+    package static let formatVersion: UInt32 = 8
 
     /// Limits and sizes. Tests use smaller ones.
     package struct Options: Hashable, Sendable {
@@ -70,7 +70,7 @@ package struct NodeLog {
     var snapshot: IncomingSnapshot?
 
     /// Makes a log that has not used the disk yet. Call `recover` next.
-    /// - Parameter shards: the shards that have a replica on this node.
+    /// - Parameter shards: the shards that may ever have a replica on this node.
     package init(cluster: ClusterID, me: ReplicaID, shards: [ShardID], options: Options = Options()) {
         precondition(options.segmentBytes % Layout.alignment == 0 && options.segmentBytes >= 16 * Layout.alignment)
         precondition(options.segmentBytes <= 1 << 31 && options.batchBytes <= Layout.maximumBatchBytes / 2)
@@ -113,6 +113,12 @@ package struct NodeLog {
             IndexRange(from: $0.from, through: min($0.through, kept))
         }
         return tail.recovered(holes)
+    }
+
+    /// What a recovery would find about a shard, once all its records are durable.
+    package func recovered(_ shard: ShardID) -> RecoveredShard {
+        RecoveredShard(
+            shard: shard, raft: known(of: shard), checkpoints: checkpoints(of: shard), holes: holes(of: shard))
     }
 
     /// The entries above the log's start that cannot be read, in ascending order.

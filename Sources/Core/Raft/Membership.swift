@@ -15,6 +15,9 @@ package struct Membership: WireValue, Hashable, CustomStringConvertible {
 
     package static let empty = Membership()
 
+    /// The voters, then the learners.
+    package var members: [ReplicaID] { voters + learners }
+
     package func isVoter(_ replica: ReplicaID) -> Bool { voters.contains(replica) }
     package func isLearner(_ replica: ReplicaID) -> Bool { learners.contains(replica) }
     package func contains(_ replica: ReplicaID) -> Bool { isVoter(replica) || isLearner(replica) }
@@ -47,7 +50,7 @@ extension Membership {
         switch change {
         case .addLearner(let replica):
             if let present = self.replica(on: replica.node) { throw .nodeIsMember(present) }
-            if voters.count + learners.count >= Limits.maximumReplicas { throw .tooManyReplicas }
+            if voters.count + learners.count >= Limits.maximumMembers { throw .tooManyReplicas }
             return Membership(voters: voters, learners: learners + [replica])
         case .promote(let replica):
             guard isLearner(replica) else { throw .notLearner }
@@ -110,7 +113,7 @@ extension Membership {
     package init(decoding reader: inout WireReader) throws(WireError) {
         let voterCount = try reader.u16()
         let learnerCount = try reader.u16()
-        guard Int(voterCount) + Int(learnerCount) <= Limits.maximumReplicas else {
+        guard Int(voterCount) + Int(learnerCount) <= Limits.maximumMembers else {
             throw .invalid(field: "membership replicas", value: UInt64(voterCount) + UInt64(learnerCount))
         }
         var all: [ReplicaID] = []

@@ -8,6 +8,8 @@ extension RaftReplica {
     package var firstIndex: LogIndex { log.startIndex.next }
     /// The membership in force: the newest one in the log, committed or not.
     package var membership: Membership { memberships.current }
+    /// The entry that has the membership in force.
+    package var membershipIndex: LogIndex { memberships.currentIndex }
     package var committedMembership: Membership { memberships.committed }
     package var durableIndex: LogIndex { durability.index }
     /// Term, vote and commit index. Every new log segment starts with them.

@@ -287,7 +287,7 @@ package struct RaftReplica: Sendable {
             if incarnations[position].incarnation > replica.incarnation { return false }
             incarnations[position] = replica
         } else {
-            guard incarnations.count < Limits.maximumNodes else { return false }
+            guard incarnations.count < Limits.maximumNodeIDs else { return false }
             incarnations.append(replica)
         }
         return true

@@ -227,7 +227,7 @@ public struct CensusRequest: Request, Hashable {
     public static let hasLargeReply = true
     public static let frameType = FrameType.census
 
-    /// The directory's leader plans with its own census. It is not sent.
+    /// The directory's leader plans with its own census. Only whether it must be that node is sent.
     public var receiver: RequestTarget
 
     public init(to receiver: RequestTarget = .leader(.directory)) { self.receiver = receiver }
@@ -237,7 +237,11 @@ public struct CensusRequest: Request, Hashable {
 
     public static let blank = CensusRequest()
 
-    public mutating func fields(_ coder: inout some FieldCoder) {}
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        var needsLeader = receiver == .leader(.directory)
+        try coder.field(&needsLeader, "census of the leader")
+        if !needsLeader { receiver = .anyNode }
+    }
 }
 
 /// The map, and the latest reports of the nodes. The planner needs nothing else.

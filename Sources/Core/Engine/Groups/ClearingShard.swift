@@ -63,6 +63,11 @@ final class ClearingShard {
     var missingEntries = 0
     /// The next round of the backfill starts no earlier than this.
     var backfillAfter = MonotonicTime(0)
+    /// Whether a round has asked the peers for all that this ledger lacks.
+    var hasTriedBackfill = false
+    /// Duplicate checks and reads of runs that are under way. The replica is not removed before they end.
+    var searches = 0
+    var load = Load()
 
     /// What the leader must know about a sealed entry until the entry is applied.
     struct SealedEntry {
@@ -179,6 +184,7 @@ final class ClearingShard {
         precondition(holdsNothing, "a leader takes no snapshot")
         ledger = restored
         appliedAt = nil
+        (backfillAfter, hasTriedBackfill, load) = (MonotonicTime(0), false, Load())
     }
 
     // MARK: Apply

@@ -15,7 +15,7 @@ final class DirectoryShard {
     private var hasProposedSecret = false
     /// When this replica has applied the last cut-off. If that was before its start: when it first led.
     private var cutOffAppliedAt: MonotonicTime?
-    /// Who waits for the result of a command, oldest first. For a cut-off by schedule this is nobody.
+    /// Who waits for the result of a command, oldest first. For what the leader does by itself this is nobody.
     private(set) var waiting = Deque<(index: LogIndex, term: Term, reply: ReplyAddress)>()
 
     init(of group: Group, ledger: DirectoryLedger) {
@@ -28,6 +28,8 @@ final class DirectoryShard {
         cutOffAppliedAt = cutOffAppliedAt ?? engine.now
         sequence = ledger.sequence
         hasProposedSecret = false
+        // The map may be from a checkpoint.
+        if let map = ledger.map { engine.maps.offer(map, in: engine) }
     }
 
     /// The first leader of a new cluster logs the cluster's secret.
@@ -90,6 +92,7 @@ final class DirectoryShard {
             engine.refuse(command.reply, shard: group.shard, .notLeader, inDoubt: true)
         }
         waiting.removeAll()
+        engine.planning.lostLeadership()
     }
 
     func install(_ restored: DirectoryLedger) {
@@ -101,6 +104,7 @@ final class DirectoryShard {
     func apply(_ entry: RaftEntry, in engine: Engine) {
         let (refusedSecrets, cutOffAt) = (ledger.refusedSecrets, ledger.cutOffAt)
         ledger.apply(entry.payload.bytes, index: entry.index, term: entry.term, replies: &replies)
+        if let map = ledger.map { engine.maps.offer(map, in: engine) }
         if ledger.cutOffAt != cutOffAt { cutOffAppliedAt = engine.now }
         if ledger.refusedSecrets > refusedSecrets {
             engine.emit(.secretRefused, of: group.shard, ["index": "\(entry.index)", "action": "suanpan audit"])
@@ -113,6 +117,9 @@ final class DirectoryShard {
             switch reply {
             case .change(let result): engine.send(result, to: command.reply)
             case .window(let result): engine.send(result, to: command.reply)
+            case .map(let result):
+                engine.send(result, to: command.reply)
+                engine.planning.applied(engine.maps.newest, in: engine)
             }
         }
         engine.learn(ledger.windows)

@@ -68,7 +68,9 @@ extension Engine {
     /// Lets the log delete its oldest segments if nobody needs them.
     func expireSegments() {
         guard phase == .running || phase == .stopping else { return }
-        let retained = groups.all.map { (shard: $0.shard, from: firstNeeded($0)) }
+        // A removed replica's entries stay until its log's new start is durable.
+        let shards = log.shards.filter { shard in !removals.contains { $0.shard == shard } }
+        let retained = shards.map { (shard: $0, from: groups[$0].map(firstNeeded)) }
         log.expire(retained: retained, ops: &effects.disk, events: &logEvents.waiting)
     }
 

@@ -22,8 +22,6 @@ extension Engine {
     private func perform(_ operation: Operation, _ group: Group) -> OperateReply? {
         switch operation {
         case .transferLeadership(_, let node): group.isLeader ? transferLeadership(of: group, to: node) : nil
-        case .replaceReplica(_, let replica):
-            group.raft.mayChangeMembership ? replaceReplica(of: group, with: replica) : nil
         case .recoverShard: recoverUnsafely(group)
         case .restartCredits(_, let destination, let ticket): restartCredits(of: group, to: destination, ticket)
         case .confirmDate(_, let today): group.isReady ? confirm(today, for: group) : nil
@@ -49,40 +47,11 @@ extension Engine {
         return OperateReply(.started)
     }
 
-    private func replaceReplica(of group: Group, with replica: ReplicaID) -> OperateReply {
-        guard group.placement.nodes.contains(replica.node) else {
-            return OperateReply(.unknownNode, message: "node \(replica.node) holds no replica of shard \(group.shard)")
-        }
-        if let newer = group.raft.membership.replica(on: replica.node), newer.incarnation > replica.incarnation {
-            return OperateReply(
-                .unknownNode,
-                message:
-                    "incarnation \(replica.incarnation) of node \(replica.node) is older than "
-                    + "\(newer.incarnation), which the shard knows: empty its disk and format it as "
-                    + "\(newer.incarnation.rawValue + 1)")
-        }
-        // The old replica is removed before the new replica is added. If the new replica did not exist, the group would
-        // lose a healthy replica and get nothing in return. So the new replica must be connected now.
-        let connected = replica.node == me.node ? me : peer(replica.node)?.replica
-        guard connected == replica else {
-            let found = connected.map { "it is connected as incarnation \($0.incarnation)" }
-            return OperateReply(
-                .notNow,
-                message: "node \(replica.node) is not connected as incarnation \(replica.incarnation): "
-                    + (found ?? "start it, or check its log") + ". Nothing was changed")
-        }
-        // Only a committed membership is final. The next leader may not know an uncommitted change.
-        if group.raft.committedMembership.voters.contains(replica) { return OperateReply(.done) }
-        group.replacement = replica
-        continueReplacement(of: group)
-        return OperateReply(.started)
-    }
-
     /// Unsafe recovery: continues a group with this node's replica as its only voter, after the quorum is lost. Nodes
     /// that are connected keep their replicas as learners. Other nodes must come back with a new incarnation, because
     /// the logs of their old replicas may contradict this one.
     private func recoverUnsafely(_ group: Group) -> OperateReply {
-        let others = group.raft.membership.voters + group.raft.membership.learners
+        let others = group.raft.membership.members
         let learners = others.filter { $0 != group.raft.me }.map { other in
             peer(other.node)?.replica == other
                 ? other : ReplicaID(node: other.node, incarnation: Incarnation(other.incarnation.rawValue + 1))
@@ -93,24 +62,4 @@ extension Engine {
         return OperateReply(.started)
     }
 
-    /// Takes the next step of a replacement when the previous step is committed. The steps are: remove the old replica,
-    /// add the new replica as a learner, and promote the learner to a voter.
-    func continueReplacement(of group: Group) {
-        guard let new = group.replacement, group.raft.mayChangeMembership else { return }
-        if group.raft.membership.isVoter(new) {
-            guard group.raft.committedMembership.isVoter(new) else { return }
-            group.replacement = nil
-            return emit(.replicaReplaced, of: group.shard, ["replica": "\(new)"])
-        }
-        let present = group.raft.membership.replica(on: new.node)
-        let change: MembershipChange =
-            if let present, present.incarnation < new.incarnation {
-                .remove(present)
-            } else {
-                present == new ? .promote(new) : .addLearner(new)
-            }
-        if case .refused(let refusal) = raft(of: group, { $0.propose(membership: change, &$1) }) {
-            emit(.membershipChangeDeferred, of: group.shard, ["reason": "\(refusal)"])
-        }
-    }
 }

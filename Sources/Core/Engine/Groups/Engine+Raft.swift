@@ -47,6 +47,8 @@ extension Engine {
             refusePostponed(group)
         case .readReady(let token, let index): queries.confirmed(token, at: index, group, in: self)
         case .readFailed(let token): queries.fail(token, group, in: self)
+        case .loadEntries(let learner, let from, let maxBytes) where group.raft.membership.isLearner(learner):
+            moves.read(group, for: learner, from: from, maxBytes: maxBytes, in: self)
         case .loadEntries(let follower, let from, let maxBytes):
             readLog(group.shard, from: from, maxBytes: maxBytes, for: .follower(group, follower))
         case .needsSnapshot(let follower): snapshotSender.begin(of: group, to: follower, in: self)
@@ -62,7 +64,9 @@ extension Engine {
                     "action": "where no quorum is left that has the data: suanpan cluster recover",
                 ])
         case .halted(let reason): emit(.replicaHalted, of: group.shard, ["reason": "\(reason)"])
-        case .membershipCommitted(let membership): emit(.membership, of: group.shard, ["members": "\(membership)"])
+        case .membershipCommitted(let membership):
+            emit(.membership, of: group.shard, ["members": "\(membership)"])
+            if group.isLeader { moves.hurry() }
         }
     }
 

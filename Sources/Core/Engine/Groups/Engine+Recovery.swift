@@ -14,7 +14,9 @@ extension Engine {
         }
     }
 
-    private func loadCheckpoints(_ shards: [RecoveredShard]) {
+    private func loadCheckpoints(_ all: [RecoveredShard]) {
+        for shard in all where sleeps(shard) { deleteFiles(of: shard.shard) }
+        let shards = all.filter { !sleeps($0) }
         recovering = shards
         for shard in shards where !shard.checkpoints.isEmpty {
             log.loadCheckpoint(shard: shard.shard, ops: &effects.disk, events: &logEvents.waiting)
@@ -29,25 +31,21 @@ extension Engine {
         runIfRecovered()
     }
 
-    private func open(_ recovered: RecoveredShard, from checkpoint: LoadedCheckpoint?) {
+    func open(_ recovered: RecoveredShard, from checkpoint: LoadedCheckpoint?) {
         let shard = recovered.shard
-        let placement = configuration.topology.placement(of: shard)!
+        let wanted = map.wanted(shard)
         var state = recovered.raft
         var checkpoint = checkpoint
         if checkpoint?.info.index ?? .zero < state.snapshotIndex {
             // See Engine+LostState.swift.
             state.fence.insert(.noState)
-            emit(.stateLost, of: shard, ["snapshot_index": "\(state.snapshotIndex)"])
+            if !wasRemoved(recovered) { emit(.stateLost, of: shard, ["snapshot_index": "\(state.snapshotIndex)"]) }
             checkpoint = nil
         }
         let applied = checkpoint?.info.index ?? .zero
         if state.membership == .empty, state.snapshotIndex == .zero {
-            // The disk is empty. The first incarnation of a node takes its membership from the topology. A later
-            // incarnation learns its membership from the leader.
-            let first = Incarnation(1)
-            if me.incarnation == first {
-                state.membership = Membership(voters: placement.nodes.map { ReplicaID(node: $0, incarnation: first) })
-            }
+            // The log is empty. Only those who founded the shard are in its first membership.
+            state.membership = firstMembership(of: shard)
             log.appendLogStart(shard: shard, index: .zero, term: .zero, membership: state.membership)
         }
         if state.hardState.term == .zero, state.lastIndex == .zero, distrustsNewDisks {
@@ -62,12 +60,12 @@ extension Engine {
         // A checkpoint covers only committed entries. The commit index in the hard state may be older.
         state.hardState.commit = max(state.hardState.commit, applied)
         let raft = RaftReplica(
-            group: shard, me: me, recovered: state, preferred: placement.preferredLeader, seed: random.next(), now: now)
+            group: shard, me: me, recovered: state, preferred: wanted.first, seed: random.next(), now: now)
         let head = SnapshotHead(index: applied, term: checkpoint?.info.term ?? .zero, membership: membership)
         do {
             let ledger = try restore(shard, from: checkpoint)
             let group = Group(
-                placement: placement, raft: raft, head: head, ledger: ledger, savedFence: recovered.raft.fence,
+                wanted: wanted, raft: raft, head: head, ledger: ledger, savedFence: recovered.raft.fence,
                 runs: runs)
             saveFence(of: group)
             group.checkpointSegment = log.lastAddress.segment
@@ -130,7 +128,7 @@ extension Engine {
     }
 
     private func runIfRecovered() {
-        guard phase == .starting, groups.all.count == configuration.shards.count else { return }
+        guard phase == .starting, groups.all.count == recovering.count else { return }
         recovering = []
         phase = .running
         emit(.recovered, ["replica": "\(me)", "groups": "\(groups.all.count)"])

@@ -17,7 +17,8 @@ final class Group {
     }
 
     let shard: ShardID
-    let placement: Placement
+    /// The nodes on which the map wants the replicas, the preferred leader first.
+    private(set) var wanted: [NodeID]
     var raft: RaftReplica
     /// It refers to this group, so `init` can make it only at its end. It never changes.
     var machine: StateMachine { boundMachine }
@@ -46,8 +47,8 @@ final class Group {
     var catchUp = CatchUp()
     /// When this node last tried to return the group to its preferred leader, and how long it waits before the next
     /// try.
-    var lastPreferredTry = MonotonicTime(0)
-    var preferredBackOff = MonotonicTime.Span.seconds(1)
+    private(set) var lastPreferredTry = MonotonicTime(0)
+    private(set) var preferredBackOff = MonotonicTime.Span.seconds(1)
     /// An entry of this replica's log that a peer has applied too. So this entry and all entries before it are
     /// committed, even if `commit` is lower.
     var confirmed: (index: LogIndex, term: Term)?
@@ -67,17 +68,15 @@ final class Group {
     var checkpointSegment: UInt64 = 0
     /// The replica's fence as last written to the log.
     var savedFence: Fence
-    /// The new replica that replaces its node's old replica, as an operator has requested.
-    var replacement: ReplicaID?
     /// The date that an operator has confirmed; see `awaitsDate`.
     var confirmedDate: BusinessDay?
 
     init(
-        placement: Placement, raft: RaftReplica, head: SnapshotHead, ledger: GroupLedger, savedFence: Fence,
+        wanted: [NodeID], raft: RaftReplica, head: SnapshotHead, ledger: GroupLedger, savedFence: Fence,
         runs: RunStore
     ) {
-        shard = placement.shard
-        self.placement = placement
+        shard = raft.group
+        self.wanted = wanted
         self.raft = raft
         self.head = head
         self.savedFence = savedFence
@@ -110,15 +109,15 @@ final class Group {
         switch raft.role {
         case .leader: .leader
         case .candidate, .preCandidate: .candidate
-        case .follower: raft.membership.isLearner(raft.me) ? .learner : .follower
+        case .follower: raft.membership.isVoter(raft.me) ? .follower : .learner
         }
     }
 
     /// The nodes whose logs may have entries that this log lacks. These are the members of the group. If damage hides
-    /// the entries that name the members, these are the nodes in the topology.
+    /// the entries that name the members, these are the nodes in the map.
     var memberNodes: [NodeID] {
-        let members = raft.membership.voters + raft.membership.learners
-        return members.isEmpty ? placement.nodes : members.map(\.node)
+        let members = raft.membership.members
+        return members.isEmpty ? wanted : members.map(\.node)
     }
 
     /// True if this replica has no state to which it could apply the log. Its checkpoints are damaged, and it waits for
@@ -126,6 +125,21 @@ final class Group {
     var lacksState: Bool { raft.fence.contains(.noState) }
 
     var isReady: Bool { isLeader && readyTerm == raft.term }
+
+    /// Neither wanted nor a member. It waits for a leader's `Removal`.
+    var isLeftOver: Bool { !wanted.contains(raft.me.node) && !raft.membership.contains(raft.me) && !isLeader }
+
+    func follow(_ nodes: [NodeID]) {
+        guard nodes != wanted else { return }
+        wanted = nodes
+        raft.preferred = nodes.first
+        preferredBackOff = .seconds(1)
+    }
+
+    func noteTransferTry(now: MonotonicTime) {
+        lastPreferredTry = now
+        preferredBackOff = min(preferredBackOff * 2, .seconds(60))
+    }
 
     func apply(_ entry: RaftEntry, in engine: Engine) {
         precondition(entry.index == applied.next, "apply out of order: \(entry.index) after \(applied) in \(shard)")
@@ -177,8 +191,6 @@ final class Group {
     /// leader.
     func lostLeadership(in engine: Engine) {
         readyTerm = nil
-        // The operator must repeat the request at the next leader. The steps that are left may be different then.
-        replacement = nil
         switch machine {
         case .clearing(let shard): shard.refuseAll(in: engine)
         case .directory(let directory): directory.refuseAll(in: engine)
@@ -215,6 +227,7 @@ protocol ReplicatedLedger {
     /// The directory version that the ledger has applied completely.
     var directoryVersion: DirectoryVersion { get }
     var windowState: WindowState { get }
+    var calendar: ClearingCalendar { get }
     var hashKey: SipHash { get }
     var stateHash: UInt64 { get }
     var tableFills: [TableFill] { get }

@@ -20,8 +20,12 @@ struct GroupTable {
     /// `nil` if this node has no replica of the shard.
     subscript(shard: ShardID) -> Group? { Int(shard.rawValue) < byShard.count ? byShard[Int(shard.rawValue)] : nil }
 
-    mutating func add(_ group: Group) {
-        byShard[Int(group.shard.rawValue)] = group
+    mutating func add(_ group: Group) { set(group, for: group.shard) }
+
+    mutating func remove(_ group: Group) { set(nil, for: group.shard) }
+
+    private mutating func set(_ group: Group?, for shard: ShardID) {
+        byShard[Int(shard.rawValue)] = group
         all = byShard.compactMap { $0 }
         clearing = all.compactMap(\.clearing)
     }

@@ -7,6 +7,8 @@ final class Connection {
         case handshake
         case client
         case peer(ReplicaID)
+        /// One of the two nodes is a newcomer, or is not in the other's map. The connection carries only what mends that.
+        case outsider
     }
 
     let id: ConnectionID
@@ -53,7 +55,7 @@ final class Connection {
 }
 
 /// Where to send the reply to a request.
-struct ReplyAddress {
+package struct ReplyAddress: Sendable {
     var connection: ConnectionID
     var request: UInt64
 

@@ -98,7 +98,7 @@ extension Engine {
             if code == .notLeader, let client = connections[reply.connection] {
                 peer(leader)?.redirects.add(client.accountID, now: now)
             }
-            if let node = configuration.topology.node(leader) {
+            if let node = map.topology.node(leader) {
                 refusal.leaderAddress = "\(node.address):\(node.port)"
             }
         }
@@ -163,6 +163,10 @@ extension Engine {
                 receiveHello(connection, try Hello.decode(body))
             case .client: try dispatchClient(header, body, connection)
             case .peer(let replica): try dispatchPeer(header, body, connection, replica)
+            case .outsider:
+                guard header.type == .clusterMap else { return }
+                receive(try ClusterMap.decode(body), on: connection)
+                dismiss(connection)
             }
         } catch {
             metrics.malformedFrames += 1
@@ -173,7 +177,9 @@ extension Engine {
     private func sendHello(_ connection: Connection, as side: Hello.Side) {
         let cluster = configuration.topology.cluster
         let digest = side == .peer ? topologyDigest : nil
-        let hello = Hello(cluster: cluster, side: side, replica: me, name: "suanpan node \(me)", digest: digest)
+        let hello = Hello(
+            cluster: cluster, side: side, replica: me, name: "suanpan node \(me)", mapNumber: map.number, digest: digest
+        )
         send(hello, to: ReplyAddress(connection: connection.id, request: 0))
     }
 
@@ -182,10 +188,12 @@ extension Engine {
         let sender = hello.replica.map { "node \($0.node)" } ?? "the client"
         let isClient = hello.side == .client
         guard let digest = hello.digest else { return isClient ? nil : "\(sender) sent no digest of its topology" }
-        // A client does not use this number, and a `clusterReply` does not carry it.
-        return digest.difference(from: topologyDigest, ignoring: isClient ? .retainedDays : nil).map { keys in
-            "the topology of \(sender) differs from that of node \(me.node) in \(keys): "
-                + "use the topology.yaml with which the cluster was made"
+        let compared = isClient ? TopologyDigest.Key.routing : TopologyDigest.Key.allCases
+        let advice =
+            isClient
+            ? "use the topology.yaml with which the cluster was made" : "empty the data directory that is wrong"
+        return digest.difference(from: topologyDigest, in: compared).map { keys in
+            "the topology of \(sender) differs from that of node \(me.node) in \(keys): \(advice)"
         }
     }
 
@@ -195,6 +203,7 @@ extension Engine {
             return refuseAndClose(connection, .wrongCluster, "hello of cluster \(hello.cluster); this is \(cluster)")
         }
         if let error = hello.versionError { return refuseAndClose(connection, .unsupportedVersion, error) }
+        if hello.side == .newcomer { return meetNewcomer(hello, connection) }
         if let error = topologyError(hello) {
             if let node = connection.authority.node { peer(node)?.hasOtherTopology = true }
             return refuseAndClose(connection, .wrongCluster, error)
@@ -206,16 +215,23 @@ extension Engine {
             }
             connection.kind = .client
             sendHello(connection, as: .node)
-        case .peer, .node:
+        case .peer, .node, .newcomer:
             guard let replica = hello.replica, connection.authority.node == replica.node, replica.node != me.node,
                 connection.dialled == nil || connection.dialled == replica.node
             else {
                 return refuseAndClose(connection, .unauthorised, "hello as a node that the certificate does not name")
             }
             if connection.dialled == nil { sendHello(connection, as: .peer) }
-            connection.kind = .peer(replica)
-            peerOpened(replica, connection)
+            peerOpened(replica, mapNumber: hello.mapNumber, connection)
         }
+    }
+
+    private func meetNewcomer(_ hello: Hello, _ connection: Connection) {
+        guard let node = connection.dialled, connection.authority.node == node, hello.replica?.node ?? node == node
+        else { return refuseAndClose(connection, .unauthorised, "a newcomer only replies to the node that dialled it") }
+        connection.kind = .outsider
+        noteAbsence(connection, "its disk is empty, and it waits for an incarnation")
+        planning.meet(node, as: hello.replica, on: connection, in: self)
     }
 }
 

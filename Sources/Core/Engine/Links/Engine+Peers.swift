@@ -12,18 +12,20 @@ extension Engine {
     /// The connected nodes whose logs may have entries that this node's log lacks.
     func reachableMembers(of group: Group) -> [NodeID] { group.memberNodes.filter { peer($0)?.isConnected ?? false } }
 
-    func peerOpened(_ replica: ReplicaID, _ connection: Connection) {
+    func peerOpened(_ replica: ReplicaID, mapNumber: UInt64, _ connection: Connection) {
         guard let peer = peer(replica.node) else {
-            return refuseAndClose(connection, .unauthorised, "node \(replica.node) is not in the topology")
+            // With its newer map, this node may know it. With this node's map, it learns that it was dropped.
+            connection.kind = .outsider
+            if mapNumber > map.number { return }
+            if mapNumber < map.number { sendMap(on: connection) }
+            return dismiss(connection)
         }
+        connection.kind = .peer(replica)
         if let old = peer.connection {
             // Both nodes dial, perhaps at the same time. Then both keep the connection that the larger id has opened,
             // in whichever order they see the two. If that one is dead, its silence ends it, and the nodes dial again.
             let isOfLargerID = { (link: Connection) in (link.dialled != nil) == (self.me.node > peer.node) }
-            if isOfLargerID(old), !isOfLargerID(connection), !old.isClosing {
-                connection.isClosing = true
-                return sayGoodbye(to: connection)
-            }
+            if isOfLargerID(old), !isOfLargerID(connection), !old.isClosing { return dismiss(connection) }
             // The new connection replaces the old one. Perhaps that one is dead, and this node has not noticed it yet.
             // Or a node has connected again because of a new certificate.
             old.saidGoodbye = true
@@ -32,6 +34,8 @@ extension Engine {
             sayGoodbye(to: old)
         }
         peer.connected(as: replica, connection)
+        peer.mapNumber = mapNumber
+        tellMap(to: peer)
         emit(.peerConnected, ["peer": "\(replica)"])
         // Messages that were sent over the previous connection may be lost.
         for shard in leaders.shards(ledBy: replica.node) { resendCredits(toShard: shard) }
@@ -98,6 +102,7 @@ extension Engine {
     /// Closes connections whose other side sends no hello, or does not read its replies.
     func watchConnections() {
         for connection in connections.all where !connection.isClosing {
+            if case .outsider = connection.kind, now - connection.openedAt >= .seconds(5) { dismiss(connection) }
             if case .handshake = connection.kind {
                 // A network failure may have interrupted the handshake between two nodes.
                 if connection.authority.node != nil { endIfSilent(connection) }
@@ -175,6 +180,9 @@ extension Engine {
         case .recordReply: try duplicateCheck.receiveReply(&reader, from: replica.node, in: self)
         case .runListRequest, .runListReply, .runRequest, .runReply:
             try runCopier.receive(header.type, &reader, from: replica.node, in: self)
+        case .clusterMap: receive(try ClusterMap.decode(body), on: connection)
+        case .nodeReport: receive(try NodeReport.decode(body), from: replica)
+        case .removal: receive(try Removal.decode(body))
         case .goodbye: connection.saidGoodbye = true
         case .refusal: heardRefusal(try Refusal.decode(body), of: replica.node, connection)
         default: refuseAndClose(connection, .malformed, "a peer does not send \(header.type)")

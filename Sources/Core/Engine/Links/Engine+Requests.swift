@@ -41,11 +41,33 @@ extension Engine {
         case .window: try serve(WindowRequest.self) { respond($0, reply, connection) }
         case .report: try serve(ReportRequest.self) { respond($0, reply, connection) }
         case .operate: try serve(OperateRequest.self) { operate($0, reply, connection) }
+        case .census: try serve(CensusRequest.self) { describeNodes($0, reply) }
+        case .mapEdit: try serve(MapEditRequest.self) { planning.edit($0, reply, connection, in: self) }
+        case .found:
+            try serve(FoundRequest.self) { _ in
+                send(FoundReply(node: me.node, state: .started, founding: map.founding), to: reply)
+            }
+        case .node: try serve(NodeRequest.self) { effects.nodeRequests.append(($0, reply)) }
         case .subscribe: subscriptions.subscribe(try Subscribe.decode(body), reply, connection, in: self)
         case .goodbye: effects.close.append(connection.id)
         default:
             refuseAndClose(connection, .malformed, "a client does not send \(header.type)", request: header.request)
         }
+    }
+
+    private func describeNodes(_ request: CensusRequest, _ reply: ReplyAddress) {
+        if request.receiver == .leader(.directory), directory?.group.isReady != true {
+            return refuse(reply, shard: .directory, .notLeader)
+        }
+        send(census, to: reply)
+    }
+
+    /// The node has served one of `effects.nodeRequests`.
+    package func reply(_ message: NodeReply, to reply: ReplyAddress) { send(message, to: reply) }
+
+    /// The node does not serve one of `effects.nodeRequests`.
+    package func decline(_ reply: ReplyAddress, why: String) {
+        refuse(reply, shard: .directory, .unauthorised, message: why)
     }
 
     /// Whether the certificate is one of the request's senders. If not, this refuses the request.

@@ -10,7 +10,7 @@ final class Peer {
     private(set) var connection: Connection?
     /// Why there is no connection, or why the present one is about to end.
     var absence: String? = "has not responded yet"
-    /// The last handshake with this peer has failed, because the two topologies differ.
+    /// The last handshake with this peer has failed, because the two belong to different foundings.
     var hasOtherTopology = false
     /// When the last bytes arrived on an earlier connection.
     private var heardBefore: MonotonicTime?
@@ -25,7 +25,17 @@ final class Peer {
     private(set) var silence = PeerSilence()
     private(set) var roundTrip = RoundTrip()
 
-    init(node: NodeID) { self.node = node }
+    /// Its latest report on this connection.
+    var report: NodeReport?
+    /// The newest map that it has, or that this node has sent it on this connection.
+    var mapNumber: UInt64 = 0
+    /// When this node or one of its peers was last connected to it. At first: when this node learnt of it.
+    var aliveAt: MonotonicTime
+
+    init(node: NodeID, now: MonotonicTime) {
+        self.node = node
+        aliveAt = now
+    }
 
     var isConnected: Bool { connection != nil }
     /// When the last bytes arrived; `nil` = this process has never been connected to the peer.
@@ -39,6 +49,7 @@ final class Peer {
 
     func connected(as replica: ReplicaID, _ connection: Connection) {
         self.connection = connection
+        if replica != self.replica { report = nil }
         self.replica = replica
         absence = nil
         hasOtherTopology = false
@@ -59,6 +70,7 @@ final class Peer {
         small = WireWriter()
         large = []
         notice = nil
+        report = nil
     }
 
     /// Remembers the peer's latest notice.

@@ -42,7 +42,10 @@ final class PendingCheck {
         self.kind = kind
         self.decisions = decisions
         needsVerified = kind == .fetch
+        shard.searches += 1
     }
+
+    deinit { shard.searches -= 1 }
 
     /// Takes the submitted records from their entry, which was just applied.
     func takeRecords(of entry: RaftEntry) {

@@ -65,9 +65,9 @@ final class RunCopier {
             self.pending = nil
         }
         engine.runs.continueRepairs(now: engine.now)
-        guard let repair = engine.runs.repair, let blocks = repair.wanted, let group = engine.groups[repair.name.shard],
-            engine.now >= engine.copyBudget.due
+        guard let repair = engine.runs.repair, let blocks = repair.wanted, engine.now >= engine.copyBudget.due
         else { return }
+        guard let group = engine.groups[repair.name.shard] else { return repair.giveUp() }
         // The leader has the most work, so it is tried last.
         let nodes = engine.hasRoomForCopies ? engine.reachableMembers(of: group).filter { !tried.contains($0) } : []
         guard let node = nodes.first(where: { $0 != group.raft.leader?.node }) ?? nodes.first else {

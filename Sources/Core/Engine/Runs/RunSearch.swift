@@ -64,7 +64,10 @@ final class PageReads {
             self.search = search
             self.request = request
             self.resume = resume
+            search.shard.searches += 1
         }
+
+        deinit { search.shard.searches -= 1 }
     }
 
     private var waiting = FairQueue<Account?, Job>()

@@ -67,6 +67,9 @@ final class Backfill {
         engine.emit(.backfillBegins, of: shard.shard, ["entries": "\(shard.missingEntries)"])
     }
 
+    /// The shard's replica is removed.
+    func forget(_ shard: ShardID) { if round?.shard.shard == shard { round = nil } }
+
     // MARK: Every tick
 
     /// Requests the next entries, if it is time and no more important work is in progress.
@@ -115,6 +118,7 @@ final class Backfill {
         round = nil
         // The next round tries again to fetch the entries that are still missing.
         ended.shard.backfillAfter = engine.now + Self.retry
+        ended.shard.hasTriedBackfill = true
         engine.emit(.backfillEnds, of: ended.shard.shard, ["entries": "\(ended.fetched)"])
     }
 

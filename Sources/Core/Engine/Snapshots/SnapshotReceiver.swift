@@ -36,6 +36,8 @@ final class SnapshotReceiver {
     private var transfer: Transfer?
 
     var isIdle: Bool { transfer == nil }
+    /// The shard whose snapshot is arriving.
+    var shard: ShardID? { transfer?.shard }
 
     func receive(
         _ chunk: SnapshotChunk, _ bytes: UnsafeRawBufferPointer, from replica: ReplicaID, _ connection: Connection,

@@ -5,7 +5,7 @@ import Wire
 /// Sends snapshots. A node sends one snapshot at a time, to one follower of one group.
 ///
 /// ```
-///  needsSnapshot ──▶ open the newest checkpoint ──▶ read a piece ──▶ send it as a chunk ──▶ … ──▶ installed
+///  needsSnapshot ──▶ open a usable checkpoint ────▶ read a piece ──▶ send it as a chunk ──▶ … ──▶ installed
 ///                                                        ▲                    │
 ///                                                        └────────────────────┘
 ///  connection lost, silence, damage ──▶ transfer dropped; Raft retries every second
@@ -46,6 +46,9 @@ final class SnapshotSender {
 
     var isIdle: Bool { transfer == nil }
 
+    /// Whether no checkpoint of a shard is in use.
+    func isDone(with shard: ShardID) -> Bool { !isOpening && transfer?.shard != shard }
+
     /// The last entry that the snapshot of this shard includes. The follower will need the log after this entry.
     func index(of shard: ShardID) -> LogIndex? { transfer?.shard == shard ? transfer?.index : nil }
 
@@ -58,18 +61,26 @@ final class SnapshotSender {
             peer.replica == follower, let connection = peer.connection
         else { return }
         let start = max(group.raft.firstIndex.previous, reaching)
-        guard let newest = engine.log.checkpoints(of: group.shard).first, newest.index >= start else {
+        // While all voters are there, a learner has the time to begin where an audit of the kept days begins.
+        let members = group.raft.membership
+        let isUnhurried =
+            members.isLearner(follower) && members.voters.count >= group.wanted.count
+            && members.voters.allSatisfy { $0 == engine.me || engine.peer($0.node)?.replica == $0 }
+        let usable = engine.log.checkpoints(of: group.shard).filter { $0.index >= start }
+        let applied = peer.report?[group.shard]?.applied ?? .zero
+        guard let chosen = (isUnhurried ? usable.last { $0.index > applied } : nil) ?? usable.first else {
             return engine.takeCheckpoint(group)
         }
         transfer = Transfer(
             shard: group.shard, follower: follower, connection: connection.id, id: engine.random.next(),
-            index: newest.index, reaching: reaching, heardAt: engine.now)
-        engine.emit(.snapshotBegins, of: group.shard, ["replica": "\(follower)", "index": "\(newest.index)"])
+            index: chosen.index, reaching: reaching, heardAt: engine.now)
+        engine.emit(.snapshotBegins, of: group.shard, ["replica": "\(follower)", "index": "\(chosen.index)"])
         isOpening = true
-        engine.log.openCheckpoint(shard: group.shard, ops: &engine.effects.disk, events: &engine.logEvents.waiting)
+        engine.log.openCheckpoint(
+            shard: group.shard, at: chosen.index, ops: &engine.effects.disk, events: &engine.logEvents.waiting)
     }
 
-    /// The newest checkpoint is open, or no checkpoint is usable.
+    /// A checkpoint is open, or no checkpoint is usable.
     func opened(_ shard: ShardID, _ opened: OpenCheckpoint?, in engine: Engine) {
         isOpening = false
         guard let current = transfer else { return engine.log.closeCheckpoint(shard: shard, ops: &engine.effects.disk) }

@@ -117,6 +117,8 @@ final class Subscriptions {
     private func isInSync(_ shard: ClearingShard, in engine: Engine) -> Bool {
         let group = shard.group
         guard !group.lacksState, group.raft.halted == nil, group.stuckSince == nil else { return false }
+        // A learner may be days behind.
+        guard group.isLeader || group.raft.membership.isVoter(engine.me) else { return false }
         func isRecent(_ time: MonotonicTime?) -> Bool { time.map { engine.now - $0 < Self.timeout } ?? false }
         // A leader that is partitioned goes on for a while, and so do the followers on its side. The links show it
         // sooner.

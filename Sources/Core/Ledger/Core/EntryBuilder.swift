@@ -61,6 +61,8 @@ package struct EntryBuilder: ~Copyable {
 
     package mutating func add(_ secret: ClusterSecret) -> Bool { add(.secret) { secret.encode(into: &$0) } }
 
+    package mutating func add(_ map: ClusterMap) -> Bool { add(.clusterMap) { map.encode(into: &$0) } }
+
     private mutating func add(_ type: SectionType, _ body: (inout WireWriter) -> Void) -> Bool {
         let before = sections.count
         let room = sectionRoom

@@ -15,6 +15,7 @@ package enum SectionType: UInt16, Sendable, CaseIterable {
     /// The cluster's secret.
     case secret = 17
     case windowOperation = 18
+    case clusterMap = 19
 
     package func belongs(to group: EntryGroup) -> Bool { (rawValue >= 16) == (group == .directory) }
 }
@@ -40,6 +41,7 @@ package enum EntrySection: Hashable, Sendable {
     case directoryChange([DirectoryChange])
     case secret(ClusterSecret)
     case windowOperation(WindowOperation)
+    indirect case clusterMap(ClusterMap)
 
     /// Reads the body of a section. `key` is the key for the hashes of credit batches.
     package init(type: SectionType, body: UnsafeRawBufferPointer, key: SipHash) throws(WireError) {
@@ -55,6 +57,7 @@ package enum EntrySection: Hashable, Sendable {
             guard secret != .none else { throw .invalid(field: "secret", value: 0) }
             self = .secret(secret)
         case .windowOperation: self = .windowOperation(try WindowOperation.decode(body))
+        case .clusterMap: self = .clusterMap(try ClusterMap.decode(body))
         }
     }
 

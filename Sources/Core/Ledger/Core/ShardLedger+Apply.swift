@@ -55,7 +55,7 @@ extension ShardLedger {
         case .creditRestart(let restart): apply(restart)
         case .directoryUpdate(let update): apply(update)
         case .marker(let marker): apply(marker)
-        case .directoryChange, .secret, .windowOperation:
+        case .directoryChange, .secret, .windowOperation, .clusterMap:
             preconditionFailure("a section of the directory in a clearing shard's log")
         }
     }

@@ -7,12 +7,14 @@ package enum DirectoryReply: Hashable, Sendable {
     case change(DirectoryChangeReply)
     /// To a `windowOperation`.
     case window(WindowReply)
+    /// To a `clusterMap`.
+    case map(MapEditReply)
 }
 
 extension DirectoryLedger {
     /// Applies one committed data entry.
     ///
-    /// - Parameter replies: is replaced by one reply for each `directoryChange` and `windowOperation`, in their order.
+    /// - Parameter replies: is replaced by one reply for each section but `secret`, in their order.
     /// - Precondition: the same as for `ShardLedger.apply`.
     package func apply(
         _ payload: UnsafeRawBufferPointer, index: LogIndex, term: Term, replies: inout [DirectoryReply]
@@ -35,6 +37,11 @@ extension DirectoryLedger {
                 let result = book.apply(operation, at: lastLedgerTime)
                 replies.append(.window(book.reply(result)))
             case .secret(let secret): apply(secret)
+            case .clusterMap(let new):
+                // A number may be skipped: after an unsafe recovery, the nodes may know maps that this log has lost.
+                let isNewer = new.number > map?.number ?? 1
+                if isNewer { map = new }
+                replies.append(.map(MapEditReply(isNewer ? .done : .conflict, number: map?.number ?? 1)))
             default: preconditionFailure("a clearing shard's section in the directory's log")
             }
         }

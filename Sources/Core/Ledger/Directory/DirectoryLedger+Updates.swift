@@ -73,6 +73,10 @@ extension DirectoryLedger {
         }
         merchants.encode(into: &writer)
         encodeProfiles(into: &writer)
+        let lengthAt = writer.count
+        writer.u32(0)
+        map?.encode(into: &writer)
+        writer.patch(u32: UInt32(writer.count - lengthAt - 4), at: lengthAt)
         return Slab(writer.bytes)
     }
 
@@ -106,6 +110,8 @@ extension DirectoryLedger {
             try restoreBlocks(&reader)
             merchants = try MerchantTable(decoding: &reader)
             try restoreProfiles(&reader)
+            let mapBytes = try reader.count("cluster map", atMost: Limits.maximumSectionBytes)
+            if mapBytes > 0 { map = try ClusterMap.decode(try reader.raw(mapBytes)) }
             try reader.expectEnd()
         } catch { throw .malformed(error) }
     }

@@ -13,6 +13,8 @@ package final class DirectoryLedger {
     package internal(set) var calendar: ClearingCalendar
     /// The cluster's secret. The first leader of a new cluster logs it. No reply to a client contains it.
     package internal(set) var secret = ClusterSecret.none
+    /// The newest cluster map; `nil` = the first one, which no entry has.
+    package internal(set) var map: ClusterMap?
     /// How often another secret was in an applied entry, since the process started. In a correct log there is only one.
     package internal(set) var refusedSecrets = 0
 

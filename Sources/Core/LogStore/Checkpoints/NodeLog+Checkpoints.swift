@@ -57,11 +57,19 @@ extension NodeLog {
         logs[slot(shard)].checkpoints.read(isOutline: false, &disk, &events)
     }
 
-    /// Finds the newest checkpoint with an undamaged header. Keeps its file until
-    /// `closeCheckpoint`. Ends with the event `.checkpointOpened`.
-    package mutating func openCheckpoint(shard: ShardID, ops: inout [DiskOperation], events: inout [LogEvent]) {
+    /// Removes all checkpoints of a shard. None may be in use.
+    package mutating func removeCheckpoints(of shard: ShardID, ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
-        logs[slot(shard)].checkpoints.read(isOutline: true, &disk, &events)
+        logs[slot(shard)].checkpoints.removeAll(&disk)
+    }
+
+    /// Finds the checkpoint at `index`, or else the newest one with an undamaged header. Keeps its file until
+    /// `closeCheckpoint`. Ends with the event `.checkpointOpened`.
+    package mutating func openCheckpoint(
+        shard: ShardID, at index: LogIndex? = nil, ops: inout [DiskOperation], events: inout [LogEvent]
+    ) {
+        defer { disk.drain(to: &ops) }
+        logs[slot(shard)].checkpoints.read(at: index, isOutline: true, &disk, &events)
     }
 
     /// Reads a piece of a section of the open checkpoint, and does not check the bytes. Ends with the event

@@ -46,6 +46,12 @@ struct ShardCheckpoints {
         for info in dropped { disk.emit(.remove(info.file), .background, .ignore) }
     }
 
+    mutating func removeAll(_ disk: inout DiskRequests) {
+        precondition(reader == nil && !isOpen && write == nil, "a checkpoint of shard \(shard) is in use")
+        for info in infos { disk.emit(.remove(info.file), .background, .ignore) }
+        (infos, keptBefore) = ([], [])
+    }
+
     // MARK: - Writing
 
     private mutating func begin(_ header: CheckpointHeader, in file: FileName, _ disk: inout DiskRequests) {
@@ -121,10 +127,15 @@ struct ShardCheckpoints {
 
     // MARK: - Reading
 
-    /// Starts to read the newest checkpoint.
-    mutating func read(isOutline: Bool, _ disk: inout DiskRequests, _ events: inout [LogEvent]) {
+    /// Starts to read the newest checkpoint, or the one at `index`. If that is damaged, the newest one follows.
+    mutating func read(
+        at index: LogIndex? = nil, isOutline: Bool, _ disk: inout DiskRequests, _ events: inout [LogEvent]
+    ) {
         precondition(reader == nil && !(isOutline && isOpen), "two readers of shard \(shard) at a time")
-        readNewest(isOutline: isOutline, &disk, &events)
+        guard let info = infos.first(where: { $0.index == index }) else {
+            return readNewest(isOutline: isOutline, &disk, &events)
+        }
+        reader = CheckpointReader(info, isOutline: isOutline, &disk)
     }
 
     private mutating func readNewest(isOutline: Bool, _ disk: inout DiskRequests, _ events: inout [LogEvent]) {

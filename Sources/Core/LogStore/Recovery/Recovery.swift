@@ -89,7 +89,7 @@ final class Recovery {
                 if slots[shard] != nil { checkpointFiles.append((shard, index, file.size)) }
             case .spareSegment, .checkpointTemporary, .snapshotIncoming, .identityTemporary:
                 disk.emit(.remove(file.name), .read, .ignore)
-            case .identity, .run, .runTemporary: break
+            case .identity, .map, .mapTemporary, .run, .runTemporary: break
             }
         }
         segmentFiles.sort { $0.number < $1.number }

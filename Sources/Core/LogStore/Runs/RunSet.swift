@@ -63,7 +63,7 @@ package final class RunSet {
 
     var end: Ordinal { position.end }
     /// Whether a run is being written.
-    private(set) var isBuilding = false
+    package private(set) var isBuilding = false
     /// The most runs of one level that wait to be merged, or `memtableBacklog` if that is more.
     package private(set) var backlog = 0
     /// The weight of the memtables that wait to be written.
@@ -109,6 +109,19 @@ package final class RunSet {
 
     /// A run has become sound, or is not sound any more.
     func noteChange() { isChanged = true }
+
+    /// Begins no further run.
+    func stop() {
+        precondition(!isBuilding, "a run is being written")
+        (groups, unwritten, backlog) = (groups.map { _ in [] }, [], 0)
+    }
+
+    /// Removes all runs, and forgets the ledger.
+    func discard() {
+        for run in runs { retire(run) }
+        (runs, sound, damaged, gaps, spans, searched) = ([], [], [], [], [], [])
+        (position, isChanged) = (Position(), true)
+    }
 
     // MARK: Which runs count
 

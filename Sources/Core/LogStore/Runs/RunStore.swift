@@ -38,7 +38,7 @@ package final class RunStore {
     /// The repair that is in progress.
     package private(set) var repair: RunRepair?
 
-    /// - Parameter shards: the clearing shards that have a replica on this node.
+    /// - Parameter shards: the clearing shards that may ever have a replica on this node.
     package init(cluster: ClusterID, shards: [ShardID], runRecords: Int, options: Options) {
         precondition(options.fanIn >= 2 && options.levels >= 1 && options.filterBits >= 1, "run options")
         let disk = RunDisk(cluster: cluster)
@@ -59,6 +59,12 @@ package final class RunStore {
 
     /// Whether steps are due soon.
     package var isBuilding: Bool { sets.contains(where: \.isBuilding) }
+
+    /// The shard's replica is removed. None of its runs may be being written.
+    package func stop(_ shard: ShardID) { for kind in RunKind.allCases { set(kind, of: shard)?.stop() } }
+
+    /// Removes the runs of a shard that has no replica here.
+    package func discard(_ shard: ShardID) { for kind in RunKind.allCases { set(kind, of: shard)?.discard() } }
 
     // MARK: Operations and events
 

@@ -21,20 +21,20 @@ extension NodeLog {
     /// - A later segment has the hard states of all shards on disk.
     ///
     /// - Parameter retained: for each shard, the first entry that must stay. If a shard is not in this list, all its
-    ///   entries stay.
+    ///   entries stay. `nil` = the shard has no replica here, and needs no entry and no checkpoint.
     package mutating func expire(
-        retained: [(shard: ShardID, from: LogIndex)], ops: inout [DiskOperation], events: inout [LogEvent]
+        retained: [(shard: ShardID, from: LogIndex?)], ops: inout [DiskOperation], events: inout [LogEvent]
     ) {
         defer { disk.drain(to: &ops) }
         guard isRunning, expiry == nil, roll == .none, active.opening == 0 else { return }
-        var keep = shards.map { _ in LogIndex.zero }
+        var keep: [LogIndex?] = shards.map { _ in .zero }
         for (shard, from) in retained { keep[slot(shard)] = from }
         let unneeded = segments.infos.dropLast().prefix { info in
             info.isSealed
                 && shards.indices.allSatisfy { slot in
                     let highest = info.highest[slot]
-                    guard highest > .zero else { return true }
-                    guard highest < keep[slot] else { return false }
+                    guard highest > .zero, let kept = keep[slot] else { return true }
+                    guard highest < kept else { return false }
                     let checkpoints = logs[slot].checkpoints.infos
                     return checkpoints.count >= 2 && highest <= checkpoints[1].index
                 }

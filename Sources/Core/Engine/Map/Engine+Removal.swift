@@ -1,0 +1,114 @@
+import ClearingModel
+import LogStore
+import Raft
+import Wire
+
+/// A committed position of a shard's log, at which the receiver is no member.
+struct Removal: WireStruct {
+    var shard: ShardID
+    var head: SnapshotHead
+
+    static let blank = Removal(shard: .directory, head: SnapshotHead(index: .zero, term: .zero, membership: .empty))
+
+    mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&shard)
+        try coder.field(&head.index)
+        try coder.field(&head.term)
+        try coder.field(&head.membership)
+    }
+}
+
+/// Puts replicas to sleep, and wakes them. The log has a place for every shard, but only a replica that is awake has a
+/// `Group`.
+///
+/// A removed replica keeps its promises. Its log starts at a committed entry, as after a snapshot, and it keeps its
+/// term and its vote. So if the map wants it again, it goes on like one that has lost its state
+/// (Engine+LostState.swift). While it sleeps it replies to nobody.
+extension Engine {
+    /// Whether a replica has nothing to do after the start: it never had a log, or it was removed.
+    func sleeps(_ shard: RecoveredShard) -> Bool {
+        let log = shard.raft
+        guard !wants(shard.shard), log.lastIndex == log.snapshotIndex else { return false }
+        if log.lastIndex == .zero { return !firstMembership(of: shard.shard).contains(me) }
+        return wasRemoved(shard)
+    }
+
+    /// Whether the log starts where a `Removal` has put its start.
+    func wasRemoved(_ shard: RecoveredShard) -> Bool {
+        let log = shard.raft
+        return log.membership != .empty && !log.membership.contains(me)
+            && shard.checkpoints.allSatisfy { $0.index < log.snapshotIndex }
+    }
+
+    func firstMembership(of shard: ShardID) -> Membership {
+        let nodes = configuration.topology.placement(of: shard)?.nodes ?? []
+        return Membership(voters: nodes.map { ReplicaID(node: $0, incarnation: .first) })
+    }
+
+    /// The leader repeats it, so a replica that is still at work ignores it.
+    func receive(_ removal: Removal) {
+        let (shard, head) = (removal.shard, removal.head)
+        guard let group = groups[shard], !wants(shard), !head.membership.contains(me), head.index > .zero,
+            head.index >= max(group.commit, log.checkpoints(of: shard).first?.index ?? .zero), !group.isLeader,
+            group.raft.halted == nil
+        else { return }
+        // A later membership may have this replica again, and a hole may hide one.
+        let agrees = log.term(of: shard, at: head.index) == head.term
+        guard group.raft.membershipIndex <= head.index || !agrees,
+            log.holes(of: shard).allSatisfy({ $0.through <= head.index })
+        else { return }
+        for feed in group.clearing?.feeds.all ?? [] {
+            subscriptions.leave(feed, "this replica was removed: try another one", in: self)
+        }
+        guard isAtRest(group) else { return }
+        refusePostponed(group)
+        groups.remove(group)
+        backfill.forget(shard)
+        logReads = logReads.filter { $0.value.group !== group }
+        runs.stop(shard)
+        var state = group.raft.hardState
+        if head.term > state.term { state = HardState(term: head.term, vote: nil, commit: state.commit) }
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .removalForgetsLog { state = HardState(term: .zero, vote: nil, commit: state.commit) }
+        #endif
+        log.appendHardState(state, shard: shard)
+        // It has acknowledged later entries only as no member. They would keep their segments for ever.
+        if log.lastIndex(of: shard) > head.index {
+            log.appendTruncate(shard: shard, from: head.index.next, term: state.term)
+        }
+        let begins = log.appendLogStart(shard: shard, index: head.index, term: head.term, membership: head.membership)
+        removals.append((shard, begins))
+        emit(.replicaRemoved, of: shard, ["index": "\(head.index)"])
+    }
+
+    /// Whether no work of this node refers to the replica's state or files.
+    private func isAtRest(_ group: Group) -> Bool {
+        guard !group.isCheckpointing, snapshotSender.isDone(with: group.shard), snapshotReceiver.shard != group.shard
+        else { return false }
+        guard let shard = group.clearing else { return true }
+        return shard.searches == 0 && !shard.idRuns.isBuilding && !shard.refundRuns.isBuilding
+            && subscriptions.past?.shard !== shard
+            && !logReads.values.contains { if case .past(let read, _) = $0 { read === shard } else { false } }
+    }
+
+    /// Deletes the files of removed replicas when their logs' new starts are durable. Wakes the replicas that the map
+    /// wants.
+    func followMapWithReplicas() {
+        while let (shard, begins) = removals.first, log.syncedThrough >= begins {
+            removals.removeFirst()
+            deleteFiles(of: shard)
+        }
+        guard phase == .running else { return }
+        for shard in map.shards(of: me.node)
+        where groups[shard] == nil && !removals.contains(where: { $0.shard == shard }) {
+            let recovered = log.recovered(shard)
+            if recovered.raft.lastIndex > .zero { RareEvent.removedReplicaReturned.happened() }
+            open(recovered, from: nil)
+        }
+    }
+
+    func deleteFiles(of shard: ShardID) {
+        log.removeCheckpoints(of: shard, ops: &effects.disk)
+        runs.discard(shard)
+    }
+}
