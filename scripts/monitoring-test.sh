@@ -170,6 +170,9 @@ await_alerts ClockAheadOfLog
 ulimit -n 620
 begin --nodes 2 --shards 2 --replicas 1
 data=$SUANPAN_DIR/node-2/data
+"$suanpan" cluster kill 2 >/dev/null
+cp -a "$data" "$work/older-data"
+"$suanpan" cluster restart 2 >/dev/null
 "$suanpan" cluster disk all --slow 200ms >/dev/null
 send --rate 100
 await_alerts DiskSlow
@@ -197,10 +200,9 @@ rm "$data/segment-0000000001.log" "$data"/ids-*.run
 "$suanpan" cluster restart 2 >/dev/null
 await_alerts EntriesMissing RunsMissing
 
-# Node 2 comes back with an empty disk under its old number. So shard 1 begins anew, and shard 2 remembers credits that
-# shard 1 does not know.
+# Node 2 comes back with an older copy of its disk. So shard 2 remembers credits that shard 1 does not know.
 "$suanpan" cluster kill 2 >/dev/null
 rm -r "$data"
-"$suanpan" node --config "$SUANPAN_DIR/node-2/node.yaml" --format --incarnation 1 >/dev/null
+mv "$work/older-data" "$data"
 "$suanpan" cluster restart 2 >/dev/null
 await_alerts CreditsHalted

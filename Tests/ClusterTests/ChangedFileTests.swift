@@ -23,7 +23,7 @@ extension RealProcesses {
         try expectRefusal(["cluster", "up", "--detach"])
         #expect(cluster.processes.isEmpty)
 
-        try cluster.put("topology.yaml", cluster.text("node-1/data/original-topology.yaml"))
+        try FileManager.default.removeItem(atPath: "\(cluster.path)/topology.yaml")
         try cluster.upAgain()
         #expect(try cluster.submit(payment).json["status"] as? String == "duplicate")
     }

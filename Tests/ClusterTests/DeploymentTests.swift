@@ -28,10 +28,12 @@ extension RealProcesses {
     }
 
     @Test func theUnitFileRunsANode() throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
+        let cluster = try LocalCluster()
         defer { cluster.end() }
+        try cluster.mustRun([
+            "cluster", "create", "--nodes", "1", "--shards", "1", "--replicas", "1", "--participants", "0",
+        ])
         let port = try cluster.node(1).adminPort
-        try cluster.down()
         let generated = try cluster.generate("systemd")
         #expect(generated.code == 0, "\(generated)")
         let unit = Self.settings(cluster.text("../systemd/suanpan-node@.service"))
@@ -45,7 +47,6 @@ extension RealProcesses {
 
         let machine = try Machine(beside: cluster)
         try machine.write("node-1/node.yaml", cluster.text("../systemd/node-1/node.yaml"))
-        try machine.write("topology.yaml", cluster.text("topology.yaml"))
         for name in ["ca.pem", "revoked.pem", "node-1.pem", "node-1.key"] {
             try machine.write("certificates/\(name)", cluster.text("certificates/\(name)"))
         }
@@ -54,9 +55,8 @@ extension RealProcesses {
         let line =
             ["env", "-i", "PATH=/usr/bin:/bin", binary]
             + start.dropFirst().map { machine.moved($0.replacingOccurrences(of: "%i", with: "1")) }
-        let format = try cluster.launch(line + ["--format", "--incarnation", "1"]).wait()
-        #expect(format.code == 0, "\(format)")
         let node = try cluster.launch(line)
+        try cluster.mustRun(["cluster", "init"])
         try eventually("the node is healthy") { (try? HTTP.get("/healthz", port: port).status) == 200 }
         #expect(unit["ExecReload"] == "/bin/kill -HUP $MAINPID")
         node.signal(SIGHUP)
@@ -66,7 +66,7 @@ extension RealProcesses {
         let timeout = try #require(unit["TimeoutStopSec"].flatMap { Double($0) })
         #expect(try node.wait(seconds: timeout).code == 0)
 
-        // A disk that was lost ends with a code after which systemd does not start it again and again.
+        // A damaged data directory ends with a code after which systemd does not start it again and again.
         try FileManager.default.removeItem(atPath: machine.moved("/var/lib/suanpan/node-1/identity"))
         let lost = try cluster.launch(line).wait()
         let final = try #require(unit["RestartPreventExitStatus"]).split(separator: " ").compactMap { Int32($0) }
@@ -99,6 +99,7 @@ extension RealProcesses {
             let here = command.dropFirst().map { $0.replacingOccurrences(of: "/cluster", with: cluster.directory) }
             _ = try cluster.launch([LocalCluster.binary()] + here)
         }
+        try cluster.mustRun(["cluster", "init"])
         for (name, service) in services {
             let check = try #require(Self.find("healthcheck.test", in: service) as? [String])
             #expect(check[0] == "CMD")
@@ -182,14 +183,7 @@ extension RealProcesses {
             return try cluster.launch(["env", "PATH=\(programs):/usr/bin:/bin"] + here)
         }
         let node = try run(try #require(Self.find("containers.0.command", in: pod) as? [String]))
-        let file = "/etc/suanpan/$(POD)/node.yaml"
-        let format = try run(["suanpan", "node", "--config", file, "--format", "--incarnation", "1"]).wait()
-        #expect(format.code == 0, "\(format)")
-        // It has waited for its disk. Now it looks for the other pods, which have no addresses here.
-        try eventually("node 3 misses node 1") {
-            guard node.isRunning else { throw Failure("\(try node.wait())") }
-            return node.error.contains("suanpan-zone-1-0.suanpan:")
-        }
+        try node.awaitWhileRunning("the wait of node 3") { node.error.hasEvent("node_waiting", "node=3") }
         let probe = try #require(Self.find("containers.0.readinessProbe.exec.command", in: pod) as? [String])
         #expect(try run(probe).wait().code == 22, "the node reports that it is not ready")
         node.signal(SIGTERM)

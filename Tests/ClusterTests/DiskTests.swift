@@ -3,52 +3,28 @@ import Testing
 import Wire
 
 extension RealProcesses {
-    @Test func aLostDiskComesBackAsANewReplica() throws {
+    @Test func aNodeOnAnEmptyDiskVotesAgainByItself() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)
         defer { cluster.end() }
         let payment = Payment(sequence: 1)
         #expect(try cluster.submit(payment).code == 0)
         try cluster.kill(.node(2))
-        let kept = try cluster.run("cluster", "rejoin", "2")
-        #expect(
-            kept.code == 78 && kept.error.contains("--wipe"), "data that is there is not given up silently: \(kept)")
-
         try FileManager.default.removeItem(atPath: "\(cluster.path)/node-2/data")
-        try FileManager.default.createDirectory(
-            atPath: "\(cluster.path)/node-2/data", withIntermediateDirectories: false)
-        let refused = try cluster.run("cluster", "restart", "2")
-        #expect(refused.code == 78 && refused.error.contains("cluster rejoin 2"), "\(refused)")
-        let alone = try cluster.launch([
-            LocalCluster.binary(), "node", "--config", "\(cluster.directory)/node-2/node.yaml",
-        ])
-        .wait()
-        #expect(alone.code == 78 && alone.error.contains("cluster rejoin 2"), "\(alone)")
-        // The others go on.
-        try cluster.awaitLeaders()
-
-        // Leaders change in the middle of it: the order is given again until every group has the new replica.
-        let rejoin = try cluster.start("cluster", "rejoin", "2")
-        try eventually("the order was given") {
-            [1, 3].contains { cluster.log(of: $0).contains("replaceReplica") } || !rejoin.isRunning
-        }
-        // In order, but without the wait of 'cluster restart' for node 2.
+        try cluster.restart(.node(2))
+        // Leaders change in the middle of it. In order, but without the wait of 'cluster restart' for node 2.
+        try eventually("the new incarnation") { cluster.log(of: 2).hasEvent("started", "replica=2.2") }
         kill(try #require(try cluster.node(1).pid), SIGTERM)
         try eventually("the end of node 1") { try cluster.node(1).state == "stopped" }
         try cluster.restart(.node(1))
-        let back = try rejoin.wait(seconds: 120)
-        #expect(back.code == 0, "\(back)")
-        let report = try #require(try cluster.report(of: cluster.node(2)))
-        #expect(report.incarnation == 2)
-        var led: [NodeStatus.Shard] = []
-        try eventually("the reports of all leaders") {
+        try eventually("the new replica votes in all shards", seconds: 60) {
             let reports = try cluster.status().nodes.compactMap { try cluster.report(of: $0) }
-            led = reports.flatMap(\.shards).filter { $0.role == "leader" }
-            return Set(led.map(\.id)) == [0, 1, 2, 3, 4]
+            let done = reports.flatMap(\.shards).filter { shard in
+                let own = shard.replicas.filter { $0.node == 2 }.map { "incarnation \($0.incarnation), \($0.part)" }
+                return shard.role == "leader" && own == ["incarnation 2, voter"]
+            }
+            return Set(done.map(\.id)) == [0, 1, 2, 3, 4]
         }
-        for shard in led {
-            let own = shard.replicas.filter { $0.node == 2 }.map { "incarnation \($0.incarnation), \($0.part)" }
-            #expect(own == ["incarnation 2, voter"], "shard \(shard.id)")
-        }
+        try cluster.awaitHealth("healthy: ", code: 0)
         // With the new replica and one old one there is a quorum that knows the payment.
         try cluster.kill(.node(3))
         let again = try cluster.submit(payment)

@@ -84,6 +84,11 @@ private struct ExampleShell {
     func run(_ command: String) throws -> Outcome { try run(command, retries: 3) }
 
     private func run(_ command: String, retries: Int) throws -> Outcome {
+        if command.hasSuffix(" &") {
+            // It ends with the cluster.
+            _ = try cluster.launch(["bash", "-c", setUp + "exec " + command.dropLast(2)])
+            return try run("true")
+        }
         let sign = Self.signOfLife(command)
         let child = try cluster.launch(["bash", "-c", setUp + (sign == nil ? "" : "exec ") + command])
         if let sign {
@@ -111,7 +116,7 @@ private struct ExampleShell {
         if words.first == "console" { return "http://" }
         if words.first == "gateway", !words.contains("add"), !words.contains("--list") { return "listening" }
         if words.starts(with: ["simulate", "issuer"]) { return "listens" }
-        if words.first == "node" { return "leader" }
+        if words.first == "node" { return "node_waiting" }
         let isEndless =
             words.starts(with: ["payment", "subscribe"]) || words.contains("--follow") || words.contains("--watch")
             || words.starts(with: ["simulate", "bank"])

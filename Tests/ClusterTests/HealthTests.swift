@@ -104,9 +104,8 @@ extension RealProcesses {
         try cluster.awaitHealth("degraded: node 1 is not voting in shard 1\n  \(halted):", code: 4)
         try cluster.expectOut(1, of: ["1"], why: halted)
         #expect(cluster.log(of: 1).contains("event=replica_halted"))
-        // The status names these commands.
-        try cluster.mustRun(["cluster", "kill", "1"])
-        try cluster.mustRun(["cluster", "rejoin", "1", "--wipe"])
+        // The status names this command.
+        try cluster.mustRun(["cluster", "restart", "1", "--wipe"])
         try cluster.awaitHealth("healthy: ", code: 0)
     }
 }

@@ -59,7 +59,7 @@ extension RealProcesses {
         #expect(refused.code == 78, "\(refused)")
         #expect(refused.error.contains("running: node 1."), "\(refused)")
         for node in [2, 3] {
-            #expect(refused.error.contains("node \(node) cannot start, because its disk was lost"), "\(refused)")
+            #expect(refused.error.contains("node \(node) cannot start, because its file 'identity'"), "\(refused)")
         }
     }
 

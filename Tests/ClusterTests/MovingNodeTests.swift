@@ -52,14 +52,21 @@ extension RealProcesses {
 
     /// Strangers must not keep out a node that has just started or moved.
     @Test func aNodeIsKnownByItsNameBeforeItCalls() throws {
-        let cluster = try LocalCluster.forOtherMachines(
-            address: { "node-\($0)" }, keys: ", port: 7401, adminPort: 7411")
+        let cluster = try LocalCluster.forOtherMachines(address: { "node-\($0)" })
         defer { cluster.end() }
-        let hosts = try cluster.file("hosts", "192.0.2.2 node-2\n192.0.2.3 node-3\n")
+        let hosts = try cluster.file("hosts", "127.0.0.1 node-1 node-2 node-3\n")
         let mount = try cluster.launch(["mount", "--bind", hosts, "/etc/hosts"]).wait()
         #expect(mount.code == 0, "\(mount)")
-        let file = "\(cluster.directory)/node-1/node.yaml"
-        let node = try cluster.launch([LocalCluster.binary(), "node", "--config", file])
+        func start(_ node: Int) throws -> Child {
+            try cluster.launch([
+                LocalCluster.binary(), "node", "--config", "\(cluster.directory)/node-\(node)/node.yaml",
+            ])
+        }
+        let founders = try (1...3).map(start)
+        try cluster.mustRun(["cluster", "init"])
+        for founder in founders { founder.end() }
+        try Data("192.0.2.2 node-2\n192.0.2.3 node-3\n".utf8).write(to: URL(fileURLWithPath: hosts))
+        let node = try start(1)
         try eventually("node 1 listens") {
             guard node.isRunning else { throw Failure("\(try node.wait())") }
             return node.error.contains("event=started")
@@ -92,6 +99,7 @@ private final class Machines {
         try run("ip", "address", "add", "192.0.2.254/24", "dev", "bridge-0")
         try run("ip", "link", "set", "bridge-0", "up")
         for node in 1...3 { try start(node) }
+        try cluster.mustRun(["cluster", "init"])
     }
 
     private func start(_ node: Int) throws {
@@ -102,7 +110,7 @@ private final class Machines {
         nodes.append(child)
         try eventually("node \(node) listens") {
             guard child.isRunning else { throw Failure("\(try child.wait())") }
-            return child.error.contains("event=started")
+            return child.error.contains("event=node_waiting")
         }
         try run("ip", "link", "add", "to-\(node)", "type", "veth", "peer", "name", "from-\(node)")
         try run("ip", "link", "set", "to-\(node)", "master", "bridge-0")

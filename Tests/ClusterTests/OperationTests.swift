@@ -15,49 +15,54 @@ extension RealProcesses {
             guard up.error.contains("running: nodes 1, 2.") else { return false }
             return try cluster.status().shards.allSatisfy { $0.leader != nil }
         }
-        #expect(up.error.contains("cluster rejoin 3"))
-        let back = try cluster.run("cluster", "rejoin", "3", "--wipe")
+        #expect(up.error.contains("cluster restart 3 --wipe"))
+        let back = try cluster.run("cluster", "restart", "3", "--wipe")
         #expect(back.code == 0, "\(back)")
         up.signal(SIGINT)
         #expect(try up.wait().code == 130)
         #expect(cluster.processes.isEmpty)
     }
 
-    @Test func aNodeThatWasFormattedByHandIsTakenIn() throws {
-        let cluster = try LocalCluster.up(nodes: 3, shards: 2)
+    @Test func aClusterIsFoundedOnce() throws {
+        let cluster = try LocalCluster(ownNetwork: true)
         defer { cluster.end() }
-        try cluster.kill(.node(3))
-        try FileManager.default.removeItem(atPath: "\(cluster.path)/node-3/data")
-        let node = [try LocalCluster.binary(), "node", "--config", "\(cluster.directory)/node-3/node.yaml"]
-        let unsaid = try cluster.launch(node + ["--format"]).wait()
-        #expect(unsaid.code == 64 && unsaid.error.contains("--format needs --incarnation"), "\(unsaid)")
-        let format = try cluster.launch(node + ["--format", "--incarnation", "2"]).wait()
-        #expect(format.code == 0, "\(format)")
-        let process = try cluster.launch(node)
-        try eventually("the node says that no leader has added it") {
-            (try? HTTP.get("/healthz", port: cluster.node(3).adminPort).body)?.contains(
-                "no leader has added it to the shard")
-                == true
+        try cluster.mustRun([
+            "cluster", "create", "--nodes", "3", "--shards", "1", "--participants", "0", "--gateways", "0",
+        ])
+        let unfounded = cluster.text("cluster.json")
+        func start(_ node: Int) throws -> Child {
+            let file = "\(cluster.directory)/node-\(node)/node.yaml"
+            let child = try cluster.launch([LocalCluster.binary(), "node", "--config", file])
+            try child.awaitWhileRunning("the wait of node \(node)") { child.error.contains("event=node_waiting") }
+            return child
         }
-        try eventually("the others are connected to it") {
-            [1, 2].allSatisfy { cluster.log(of: $0).hasEvent("peer_connected", "peer=3.2") }
+        func stop(_ nodes: [Child]) throws {
+            for node in nodes { node.signal(SIGTERM) }
+            for node in nodes { #expect(try node.wait().code == 0) }
         }
-        // A number that nobody has would cost every shard a replica.
-        let mistyped = try cluster.run("cluster", "rejoin", "3", "--incarnation", "7")
-        #expect(mistyped.code == 1 && mistyped.error.contains("connected as incarnation 2"), "\(mistyped)")
-        let taken = try cluster.run("cluster", "rejoin", "3", "--incarnation", "2")
-        #expect(taken.code == 0 && taken.out.contains("3.2"), "\(taken)")
-        // The supervisor does not know the number that was given by hand; it never gives one twice.
-        let runs = try cluster.run("cluster", "rejoin", "3")
-        #expect(runs.code != 0, "\(runs)")
-        let absent = try cluster.run("cluster", "rejoin", "3", "--incarnation", "1")
-        #expect(absent.code == 1 && absent.error.contains("older than 2"), "\(absent)")
-        // With it and one other there is a quorum.
-        try cluster.kill(.node(2))
-        try eventually("a payment is decided") { try cluster.submit(Payment(sequence: 1)).code == 0 }
-        process.signal(SIGTERM)
-        #expect(try process.wait().code == 0)
-        #expect(try cluster.run("cluster", "rejoin", "9", "--incarnation", "2").code == 64)
+        func expectRefusal(_ text: String, code: Int32 = 1, _ command: String...) throws {
+            let refused = try cluster.run(["cluster"] + command)
+            #expect(refused.code == code && refused.error.contains(text), "\(refused)")
+        }
+        var nodes = try [1, 2].map(start)
+        nodes[0].signal(SIGHUP)
+        try eventually("a reload on an empty disk") { nodes[0].error.contains("event=certificates_reloaded") }
+        try expectRefusal("node 3 does not reply", "init", "--timeout", "1s")
+        nodes.append(try start(3))
+        try cluster.mustRun(["cluster", "init"])
+        try eventually("a link") { nodes.contains { $0.error.contains("event=peer_connected") } }
+        try expectRefusal("the cluster exists", "init")
+        // The nodes know it too.
+        try cluster.put("cluster.json", unfounded)
+        try expectRefusal("the cluster exists", "init")
+
+        try stop(nodes)
+        for node in 1...3 { try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data") }
+        try expectRefusal("no node has its data any more", code: 78, "up", "--detach")
+        nodes = try [1, 2, 3].map(start)
+        try expectRefusal("never founded again", "init")
+        try stop(nodes)
+        for node in 1...3 { #expect(cluster.text("node-\(node)/data/identity").isEmpty) }
     }
 
     /// A payer that takes a refusal of the retry for the outcome pays twice.
@@ -128,10 +133,10 @@ extension RealProcesses {
         defer { cluster.end() }
         let address = try cluster.node(1).listener.address
         try cluster.down()
-        let file = "\(cluster.path)/topology.yaml"
         // TEST-NET-2 (RFC 5737): nobody's.
-        try cluster.text("topology.yaml").replacingOccurrences(of: address, with: "198.51.100.1")
-            .write(toFile: file, atomically: true, encoding: .utf8)
+        for file in ["topology.yaml", "node-1/node.yaml"] {
+            try cluster.put(file, cluster.text(file).replacingOccurrences(of: address, with: "198.51.100.1"))
+        }
         let node = try cluster.launch([
             LocalCluster.binary(), "node", "--config", "\(cluster.directory)/node-1/node.yaml",
         ]).wait()

@@ -3,8 +3,8 @@ import Testing
 
 /// What once lost money, or stopped a cluster that had all it needed.
 extension RealProcesses {
-    /// Two disks are lost and formatted under their old numbers: they outvoted the third, and everything was gone.
-    @Test func emptyDisksUnderTheirOldNamesLoseNothing() throws {
+    /// Two disks are lost. If the nodes came back under their old numbers, they would outvote the third.
+    @Test func twoEmptyDisksLoseNothing() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2)
         defer { cluster.end() }
         let load = try Load(cluster, rate: 1_000, seconds: 3)
@@ -14,15 +14,14 @@ extension RealProcesses {
         try cluster.down()
         for node in [1, 2] {
             try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data")
-            let format = try cluster.launch([
-                LocalCluster.binary(), "node", "--config", "\(cluster.directory)/node-\(node)/node.yaml", "--format",
-                "--incarnation", "1",
-            ]).wait()
-            #expect(format.code == 0, "\(format)")
         }
         // It waits for leaders in vain, and keeps the nodes running.
         let up = try cluster.start(["cluster", "up"])
-        try up.awaitWhileRunning("node 3's log event") { cluster.log(of: 3).contains("event=replica_empty") }
+        try up.awaitWhileRunning("the wait of node 2") {
+            try cluster.run("cluster", "status").out.contains("node 2 is starting, and its disk is empty")
+        }
+        let waiting = try cluster.node(2).adminPort
+        try eventually("node 2 is not ready") { (try? HTTP.get("/healthz", port: waiting).status) == 503 }
         let refused = try cluster.run("cluster", "recover")
         #expect(refused.code == 1 && refused.error.contains("nothing was changed"), "\(refused)")
         #expect(refused.out.contains("node 3"), "\(refused)")
@@ -30,6 +29,7 @@ extension RealProcesses {
 
         let recovered = try cluster.run("cluster", "recover", "--accept-loss")
         #expect(recovered.code == 0, "\(recovered)")
+        try cluster.awaitHealth("healthy: ", code: 0)
         try cluster.awaitCaughtUp()
         try cluster.expectValid(journal: load.journal, acknowledged: try Journal.read(load.journal))
         // The two vote again: one of them and node 3 are enough, and so are both without it.
@@ -96,7 +96,7 @@ extension RealProcesses {
         #expect(pause < 4.5)
     }
 
-    /// `rejoin --wipe` removed good data, and then found no quorum.
+    /// A wipe removed good data, and then found no quorum.
     @Test func nothingIsWipedBeforeTheOthersHaveAQuorum() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2)
         defer { cluster.end() }
@@ -112,42 +112,41 @@ extension RealProcesses {
             FileManager.default.contents(atPath: "\(cluster.path)/node-\(node)/data/identity")
         }
         let before = identity(3)
-        let refused = try cluster.run("cluster", "rejoin", "3", "--wipe", "--timeout", "3s")
+        let refused = try cluster.run("cluster", "restart", "3", "--wipe")
         #expect(refused.code == 1 && refused.error.contains("without node 3"), "\(refused)")
         #expect(before != nil && identity(3) == before)
 
-        // Interrupted once the new disk is there, the same command continues with it.
         try cluster.restart(.node(2))
-        let first = try cluster.start("cluster", "rejoin", "3", "--wipe")
-        try eventually("the new disk") { first.error.contains("has an empty disk, incarnation 2") }
-        first.end()
-        let second = try cluster.run("cluster", "rejoin", "3", "--wipe")
-        #expect(second.code == 0 && second.out.contains("replica 3.2"), "\(second)")
+        try cluster.mustRun(["cluster", "restart", "3", "--wipe"])
+        try cluster.awaitHealth("healthy: ", code: 0)
+        #expect(try cluster.report(of: cluster.node(3))?.incarnation == 2)
         try cluster.awaitCaughtUp()
 
         // Two disks are lost for good; a third one that still has data has to be looked at first.
         for node in [1, 2, 3] { try cluster.kill(.node(node)) }
-        for node in [1, 2] { try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data") }
+        let (data, moved) = ("\(cluster.path)/node-1/data", "\(cluster.path)/node-1/moved")
+        try FileManager.default.moveItem(atPath: data, toPath: moved)
+        try FileManager.default.removeItem(atPath: "\(cluster.path)/node-2/data")
         #expect(try cluster.run("cluster", "recover").code == 69)
         try cluster.restart(.node(3))
         let status = try cluster.run("cluster", "status")
-        let advice = "node 1 is stopped, and its disk was lost:\n    suanpan cluster recover "
+        let advice = "node 1 is stopped, and its disk is empty:\n    suanpan cluster recover "
         #expect(status.code == 5 && status.out.contains(advice), "\(status)")
-        // Whether Ctrl-C still interrupts anything or not: what was done is reported, and reported again by the next
-        // command.
+        // Whether Ctrl-C still interrupts anything or not: the next command finishes the recovery.
         let recover = try cluster.start("cluster", "recover", "--accept-loss")
         try eventually("the replicas to recover from are chosen") { recover.out.contains("recovers from") }
         recover.signal(SIGINT)
         let interrupted = try recover.wait()
         #expect([0, 130].contains(interrupted.code), "\(interrupted)")
-        for outcome in [interrupted, try cluster.run("cluster", "recover"), try cluster.run("cluster", "status")] {
-            #expect(outcome.out.contains("suanpan cluster rejoin 1 "), "\(outcome)")
-        }
+        try cluster.mustRun(["cluster", "recover", "--accept-loss"])
         #expect(try cluster.submit(Payment(sequence: 9)).code == 0)
-        for node in [1, 2] {
-            let back = try cluster.run("cluster", "rejoin", "\(node)")
-            #expect(back.code == 0, "\(back)")
-        }
+        // A disk that is found again contradicts the shards.
+        try FileManager.default.moveItem(atPath: moved, toPath: data)
+        let found = try cluster.run("cluster", "restart", "1")
+        #expect(found.code == 78 && found.error.contains("suanpan cluster restart 1 --wipe"), "\(found)")
+        try cluster.mustRun(["cluster", "restart", "1", "--wipe"])
+        try cluster.restart(.node(2))
+        try cluster.awaitHealth("healthy: ", code: 0)
         try cluster.awaitCaughtUp()
         try cluster.expectValid(journal: load.journal, acknowledged: try Journal.read(load.journal))
     }

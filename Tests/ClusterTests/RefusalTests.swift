@@ -11,6 +11,11 @@ extension RealProcesses {
         let second = try node("\(cluster.directory)/node-1/node.yaml")
         #expect(second.code == 1 && second.error.contains("is in use by process"), "\(second)")
 
+        let twice = try cluster.run("cluster", "up")
+        #expect(twice.code == 1 && twice.error.contains("runs already"), "\(twice)")
+
+        let ports = try [2, 3].map { try cluster.node($0).listener }
+        try cluster.down()
         let text = cluster.text("node-1/node.yaml")
         let other = "\(cluster.directory)/node-1/other.yaml"
         try text.replacingOccurrences(of: "data: data", with: "data: ../node-2/data")
@@ -18,11 +23,6 @@ extension RealProcesses {
         let foreign = try node(other)
         #expect(foreign.code == 78 && foreign.error.contains("belongs to node 2, this is node 1"), "\(foreign)")
 
-        let twice = try cluster.run("cluster", "up")
-        #expect(twice.code == 1 && twice.error.contains("runs already"), "\(twice)")
-
-        let ports = try [2, 3].map { try cluster.node($0).listener }
-        try cluster.down()
         let blockers = try ports.map { try RawSocket(listeningOn: $0.address, port: $0.port) }
         let taken = try cluster.run("cluster", "up")
         for port in ports {
@@ -48,7 +48,7 @@ extension RealProcesses {
         #expect(Set(ports).count == clusters.count)
     }
 
-    @Test func dataOfAnotherCluster() throws {
+    @Test func theTopologyOfAnotherCluster() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
         try cluster.down()
@@ -57,8 +57,7 @@ extension RealProcesses {
         try topology.replacingOccurrences(of: id, with: "cluster: \"0123456789abcdef0123456789abcdef\"")
             .write(toFile: "\(cluster.path)/topology.yaml", atomically: true, encoding: .utf8)
         let refused = try cluster.run("cluster", "up")
-        #expect(refused.code == 78 && refused.error.contains("belongs to cluster"), "\(refused)")
-        #expect(refused.error.contains("0123456789abcdef0123456789abcdef"), "\(refused)")
+        #expect(refused.code == 78 && refused.error.contains("has changed 'cluster'"), "\(refused)")
         #expect(cluster.processes.isEmpty)
     }
 

@@ -81,20 +81,20 @@ struct ClusterHealthTests {
         for node in [2, 3] {
             status.stop(node)
             status.nodes[node - 1].disk = NodeStatus.NotVoting(
-                "its disk was lost", do: "suanpan cluster rejoin \(node)")
+                "its disk is empty", do: "suanpan cluster restart \(node)")
         }
-        let rejoin = """
-            degraded: node 2 is stopped, and its disk was lost: suanpan cluster rejoin 2
-            node 3 is stopped, and its disk was lost: suanpan cluster rejoin 3
+        let restart = """
+            degraded: node 2 is stopped, and its disk is empty: suanpan cluster restart 2
+            node 3 is stopped, and its disk is empty: suanpan cluster restart 3
 
             """
-        // The shards were recovered already. Before that, nodes cannot rejoin.
-        #expect(status.health.text(in: here) == rejoin)
+        // The shards were recovered already. Before that, nodes are not refilled.
+        #expect(status.health.text(in: here) == restart)
         for index in status.shards.indices { status.shards[index].leader = nil }
         let recover = """
             down: shards 1-3 cannot clear payments
-            node 2 is stopped, and its disk was lost: suanpan cluster recover
-            node 3 is stopped, and its disk was lost: suanpan cluster recover
+            node 2 is stopped, and its disk is empty: suanpan cluster recover
+            node 3 is stopped, and its disk is empty: suanpan cluster recover
 
             """
         #expect(status.health.text(in: here) == recover)
@@ -180,14 +180,14 @@ struct ClusterHealthTests {
         status.nodes[0].state = .paused
         try status.putOut(
             2, of: [1], why: "its log contradicts what was committed",
-            advice: "suanpan audit; then suanpan cluster rejoin 2 --wipe")
+            advice: "suanpan audit; then suanpan cluster restart 2 --wipe")
         let text = """
             degraded: node 1 is paused:
                 suanpan cluster unpause 1 --dir /srv/payments/clusters/beijing-1
             node 2 is not voting in shard 1
               its log contradicts what was committed:
                 suanpan audit --dir /srv/payments/clusters/beijing-1; then
-                suanpan cluster rejoin 2 --wipe --dir /srv/payments/clusters/beijing-1
+                suanpan cluster restart 2 --wipe --dir /srv/payments/clusters/beijing-1
 
             """
         #expect(status.health.text(in: Workspace(path: "/srv/payments/clusters/beijing-1")) == text)

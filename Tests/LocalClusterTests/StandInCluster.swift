@@ -2,6 +2,7 @@ import ClearingModel
 import Configuration
 import Foundation
 import LocalCluster
+import LogStore
 
 /// A cluster of three nodes whose program is a shell script. Real nodes are in ClusterTests.
 final class StandInCluster: Sendable {
@@ -34,6 +35,19 @@ final class StandInCluster: Sendable {
             try await supervisor.startAll()
             try await body(supervisor)
         }
+    }
+
+    /// Gives the nodes the files that they have after `cluster init`.
+    func pretendFounded() throws {
+        let topology = try workspace.topology()
+        let map = ClusterMap(topology, founding: 1)
+        for replica in map.incarnations {
+            let data = URL(fileURLWithPath: workspace.dataDirectory(replica.node))
+            try Data(NodeIdentity(cluster: topology.cluster, replica: replica).encoded).write(
+                to: data.appending(path: "identity"))
+            try Data(MapFile(map).encoded).write(to: data.appending(path: "map"))
+        }
+        try workspace.update { $0.founding = .done }
     }
 
     func process(_ node: UInt32) throws -> ChildStatus? { try workspace.supervision()?[NodeID(node)] }

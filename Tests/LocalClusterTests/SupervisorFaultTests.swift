@@ -60,16 +60,14 @@ import Wire
     }
 
     @Test func aLostDiskIsFilledAgain() async throws {
-        try await cluster.run("echo \"$@\" >&2; exec sleep 60") { supervisor in
+        try await cluster.run { supervisor in
+            try cluster.pretendFounded()
             let wipe = try await supervisor.inject(.wipe(two))
             #expect(FileStore.names(workspace.dataDirectory(NodeID(2))) == nil)
             let error = await #expect(throws: LaunchError.self) { try await supervisor.inject(.wipe(one)) }
             #expect(error?.description.hasPrefix("payments would be lost") == true)
             try await supervisor.end(wipe)
-            #expect(try cluster.running() == [1, 3])
-            let log = workspace.logFile(of: "rejoin-2")
-            #expect(
-                try await waitUntil(for: .seconds(10)) { FileStore.read(log)?.hasPrefix("cluster rejoin 2 ") == true })
+            #expect(try cluster.running() == [1, 2, 3])
         }
     }
 

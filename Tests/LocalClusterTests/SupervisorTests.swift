@@ -82,12 +82,12 @@ import Testing
     }
 
     @Test func everyNodeThatEndsIsNamedWithItsLog() async throws {
-        let script = "case $3 in *node-1/*) exec sleep 60;; *node-3/*) sleep 0.5;; esac; echo 'use rejoin' >&2; exit 78"
+        let script = "case $3 in *node-1/*) exec sleep 60;; *node-3/*) sleep 0.5;; esac; echo 'use --wipe' >&2; exit 78"
         try await cluster.run(script) { supervisor in
             let error = await #expect(throws: LaunchError.self) { try await supervisor.awaitLeaders() }
             let text = error?.description ?? ""
             #expect(text.contains("node 2 exited with code 78") && text.contains("node 3 exited with"), "\(text)")
-            #expect(text.contains("    use rejoin") && error?.exitCode == 78)
+            #expect(text.contains("    use --wipe") && error?.exitCode == 78)
         }
     }
 

@@ -2,9 +2,10 @@ import ClearingModel
 import Configuration
 import Foundation
 import LocalCluster
+import LogStore
 import Testing
 
-/// The files of a cluster: how they are created, replaced after a lost disk, and removed.
+/// The files of a cluster: how they are created, changed, and removed.
 struct WorkspaceTests {
     private let cluster: StandInCluster
     private let three = NodeID(3)
@@ -27,12 +28,6 @@ struct WorkspaceTests {
         #expect(FileStore.freeBytes(temporary.path) ?? 0 > 0)
     }
 
-    /// Of a data directory of node 3.
-    private func incarnation(_ folder: String) -> UInt32? {
-        let path = "\(workspace.nodeDirectory(three))/\(folder)"
-        return try? DataFormat.read(path, cluster: workspace.topology().cluster, node: three).incarnation.rawValue
-    }
-
     @Test func aNewClusterIsWhole() async throws {
         try await create()
         let state = try workspace.state()
@@ -45,11 +40,11 @@ struct WorkspaceTests {
         // The institutions, and the settlement agent.
         #expect(workspace.certificates.participants.map(\.rawValue) == certified)
         let file = try NodeFile(path: workspace.nodeFile(NodeID(2)))
-        #expect(file.topology == workspace.topologyFile)
+        #expect(file.listen.port == topology.nodes[1].port && file.adminPort == topology.nodes[1].adminPort)
         #expect(file.data == workspace.dataDirectory(NodeID(2)))
         #expect(file.certificate == workspace.certificates.certificate("node-2"))
         #expect(file.allowFaults)
-        #expect(incarnation("data") == 1)
+        #expect(state.founding == .pending && FileStore.names(file.data) == [])
         // A second one in the same place is refused.
         await #expect(throws: LaunchError.self) { try await create() }
         // A killed command, simulated banks and simulated wallets have left these files.
@@ -84,8 +79,7 @@ struct WorkspaceTests {
         let lock = try workspace.lock("\(workspace.dataDirectory(three))/lock")
         let error = await #expect(throws: LaunchError.self) { try await workspace.purge() }
         #expect(error?.description.hasPrefix("node 3 still runs") == true)
-        await #expect(throws: LaunchError.self) { try await workspace.beginRejoin(three) }
-        #expect(incarnation("data") == 1 && workspace.hasCluster)
+        #expect(workspace.hasCluster)
         close(lock)
         try await workspace.purge()
     }
@@ -113,58 +107,33 @@ struct WorkspaceTests {
         #expect(!FileManager.default.fileExists(atPath: workspace.root))
     }
 
-    @Test func aNewDiskIsANewIncarnation() async throws {
+    @Test func aStoppedClusterTakesNewAddresses() async throws {
         try await create()
-        await #expect(throws: LaunchError.self) { try await workspace.checkRejoin(three, wipe: false) }
-        await #expect(throws: LaunchError.self) { try await workspace.checkRejoin(NodeID(9), wipe: true) }
-        #expect(try await !workspace.checkRejoin(three, wipe: true))
-        #expect(incarnation("data") == 1)
-        #expect(try await workspace.beginRejoin(three).incarnation == Incarnation(2))
-        // What the node had before is kept until every shard has the new replica.
-        #expect(incarnation("data") == 2 && incarnation("former-data") == 1)
-        // Interrupted here, the next attempt continues with the same disk.
-        #expect(try await workspace.checkRejoin(three, wipe: false))
-        #expect(try await workspace.beginRejoin(three).incarnation == Incarnation(2))
-        // Lost again meanwhile: its number has been used.
+        try cluster.pretendFounded()
+        let base = try workspace.topology().nodes[0].port - 1
+        let moved = try workspace.topology().nodes.map { node in
+            var node = node
+            node.address = node.address.replacing("127.77.", with: "127.78.")
+            return node
+        }
+        var topology = try workspace.topology()
+        topology.nodes = moved
+        try FileStore.replace(workspace.topologyFile, with: TopologyFile.text(topology))
+        for _ in 1...2 { try await cluster.run { _ in } }
+        let file = try FileStore.bytes(workspace.dataDirectory(three) + "/map").withUnsafeBytes { MapFile($0) }
+        let map = try #require(file).map
+        #expect(map.topology.nodes == moved && map.number == 101)
+        #expect(
+            try NodeFile(path: workspace.nodeFile(three)).listen == Listener(address: moved[2].address, port: base + 3))
+    }
+
+    @Test func aDiskThatWasGivenUpNeverStarts() async throws {
+        try await create()
+        try cluster.pretendFounded()
+        try workspace.update { $0.update(three) { $0.lostIncarnation = .first } }
+        try await cluster.run { [cluster] _ in #expect(try cluster.running() == [1, 2]) }
         try FileManager.default.removeItem(atPath: workspace.dataDirectory(three))
-        #expect(try await !workspace.checkRejoin(three, wipe: false))
-        #expect(try await workspace.beginRejoin(three).incarnation == Incarnation(3))
-        try workspace.endRejoin(three)
-        #expect(incarnation("former-data") == nil)
-        await #expect(throws: LaunchError.self) { try await workspace.checkRejoin(three, wipe: false) }
-    }
-
-    @Test func aRejoinThatWasInterruptedWhileItFormattedTakesANewNumber() async throws {
-        try await create()
-        _ = try await workspace.beginRejoin(three)
-        try workspace.update { $0.update(three) { $0.rejoin = .begun } }
-        temporary.write("cluster/node-3/data/identity", "half")
-        #expect(try await workspace.checkRejoin(three, wipe: false))
-        #expect(try await workspace.beginRejoin(three).incarnation == Incarnation(3))
-        #expect(incarnation("data") == 3 && incarnation("former-data") == 1)
-    }
-
-    /// Each message leads to a command that works. None says `restart`, because the node cannot start.
-    @Test func aDiskWithoutIdentityIsReplaced() async throws {
-        try await create()
-        func loseIdentity(_ node: NodeID) throws {
-            try FileManager.default.moveItem(
-                atPath: workspace.dataDirectory(node) + "/identity", toPath: workspace.dataDirectory(node) + "/rest")
-        }
-        let first = try FileStore.bytes(workspace.dataDirectory(three) + "/identity")
-        for incarnation in UInt32(2)...3 {
-            try loseIdentity(three)
-            let error = await #expect(throws: LaunchError.self) { try await workspace.checkRejoin(three, wipe: false) }
-            let text = error?.description ?? ""
-            #expect(text.contains("Add --wipe") && !text.contains("restart"), "\(text)")
-            #expect(try await !workspace.checkRejoin(three, wipe: true))
-            // The second time it is lost before the shards have the new replica.
-            #expect(try await workspace.beginRejoin(three).incarnation == Incarnation(incarnation))
-        }
-        #expect(try FileStore.bytes(workspace.nodeDirectory(three) + "/former-data/rest") == first)
-        for node in [NodeID(1), NodeID(2), three] { try loseIdentity(node) }
-        let error = await #expect(throws: LaunchError.self) { try await workspace.checkRejoin(three, wipe: true) }
-        #expect(error?.description.contains("'suanpan cluster purge --dir \(workspace.root)'") == true)
+        try await cluster.run { [cluster] _ in #expect(try cluster.running() == [1, 2, 3]) }
     }
 
     @Test func noCluster() async {

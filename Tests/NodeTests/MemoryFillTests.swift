@@ -9,4 +9,9 @@ struct MemoryFillTests {
         let least = Double(ProcessClock.residentBytes) / machine / 4
         #expect(least > 0 && (least..<1).contains(ProcessClock.memoryFill))
     }
+
+    @Test func lessIsFreeThanTheMachineHas() {
+        #expect(
+            (1..<UInt64(sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)))).contains(FreeMemory.measure()))
+    }
 }

@@ -1,5 +1,6 @@
 # Runs the cluster in <%workspace%>, each node in a container:
-#   docker compose --file compose.yaml up --detach --wait
+#   docker compose --file compose.yaml up --detach
+# The first time, 'suanpan cluster init' then founds the cluster.
 name: suanpan
 services:
   # <%#nodes%>
@@ -17,7 +18,7 @@ services:
     healthcheck:
       test: [CMD, curl, -fsS, "http://127.0.0.1:<%adminPort%>/healthz"]
       interval: 2s
-      # A new cluster is healthy when all its nodes have found each other.
+      # A new cluster is healthy after 'suanpan cluster init'.
       start_period: 60s
   # <%/nodes%>
 networks:

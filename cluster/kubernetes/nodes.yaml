@@ -58,7 +58,6 @@ spec:
               - configMap:
                   name: suanpan
                   items:
-                    - {key: topology.yaml, path: topology.yaml}
                     # <%#pods%>
                     - {key: node-<%node.id%>.yaml, path: <%name%>/node.yaml}
                     # <%/pods%>
@@ -74,14 +73,8 @@ spec:
       containers:
         - name: node
           image: "<%image%>"
-          # A new disk waits for an operator, who formats it (docs/operating/deployment.md). This is not
-          # automatic: a node that has lost its disk must not come back as the same replica.
           # Kubernetes replaces $(POD) with the name of the pod.
-          command:
-            - sh
-            - -c
-            - until [ -e /var/lib/suanpan/node-*/identity ]; do sleep 1; done;
-              exec suanpan node --config /etc/suanpan/$(POD)/node.yaml
+          command: [suanpan, node, --config, /etc/suanpan/$(POD)/node.yaml]
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

@@ -57,10 +57,7 @@ extension SuanpanClient {
         from nodes: [(host: String, port: Int)], _ credentials: TLSCredentials, until end: ContinuousClock.Instant
     ) async throws(ClientError) -> ClusterTopology {
         guard !nodes.isEmpty else { throw .misconfigured("give the address of at least one node") }
-        let clusters = credentials.uris.compactMap { $0.split(separator: "/").dropFirst().first }
-        guard let cluster = clusters.compactMap({ ClusterID(String($0)) }).first else {
-            throw .misconfigured("the certificate names no cluster")
-        }
+        guard let cluster = credentials.cluster else { throw .misconfigured("the certificate names no cluster") }
         var failure = ""
         for attempt in 0... {
             let (host, port) = nodes[attempt % nodes.count]

@@ -28,7 +28,7 @@ extension ClusterTopology {
 
     /// The value of `metrics` in `node.yaml`. `nil` if no other machine reaches the nodes.
     package func metricsAddress(of node: TopologyNode) -> String? {
-        isOneMachine ? nil : "\(node.hasName ? "0.0.0.0" : node.host):\(metricsPort(of: node))"
+        isOneMachine ? nil : "\(node.listenHost):\(metricsPort(of: node))"
     }
 
     /// Usually 7421. If that is a port of the cluster, or if another node runs on the same machine, a later one.
@@ -42,4 +42,6 @@ extension ClusterTopology {
 extension TopologyNode {
     /// The address as it is written before a port.
     fileprivate var host: String { address.contains(":") ? "[\(address)]" : address }
+    /// The address behind a name may change, so such a node listens on all addresses of its machine.
+    var listenHost: String { hasName ? "0.0.0.0" : host }
 }

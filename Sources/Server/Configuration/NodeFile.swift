@@ -7,8 +7,11 @@ package struct NodeFile: Hashable, Sendable {
     package static let logLevels = ["trace", "debug", "info", "notice", "warning", "error", "critical"]
 
     package var node: NodeID
+    /// The node also connects to other nodes from this address. 0.0.0.0 = all addresses of the machine.
+    package var listen: Listener
+    /// On 127.0.0.1.
+    package var adminPort: UInt16
     /// All paths are absolute after the file was read.
-    package var topology: String
     package var data: String
     package var certificate: String
     package var key: String
@@ -26,15 +29,16 @@ package struct NodeFile: Hashable, Sendable {
         let text = try TopologyFile.readText(path, what: "node file")
         let block = try YAMLValue.top(
             text, file: path, "the node file",
-            required: ["node", "topology", "data", "certificate", "key", "authority"],
-            optional: ["revoked", "allowFaults", "logLevel", "logFormat", "metrics"], example: Self.text(NodeID(1)))
+            required: ["node", "listen", "adminPort", "data", "certificate", "key", "authority"],
+            optional: ["revoked", "allowFaults", "logLevel", "logFormat", "metrics"], example: Self.example)
         let directory = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
         func resolved(_ key: String) throws(ConfigurationError) -> String {
             let text = try block.required(key).text(key)
             return Self.normalised(text.hasPrefix("/") ? text : "\(directory)/\(text)")
         }
         node = NodeID(try block.required("node").number("node", in: 1...UInt32.max))
-        topology = try resolved("topology")
+        listen = try Self.listener(block.required("listen"), "listen", example: "0.0.0.0:7401")
+        adminPort = try block.required("adminPort").number("adminPort", in: 1...UInt16.max)
         data = try resolved("data")
         certificate = try resolved("certificate")
         key = try resolved("key")
@@ -47,37 +51,42 @@ package struct NodeFile: Hashable, Sendable {
                 "there is no log level '\(logLevel)'", "choose one of \(Self.logLevels.joined(separator: ", "))")
         }
         logFormat = try block.logFormat()
-        if let value = block["metrics"] { metrics = try Self.listener(value) }
+        if let value = block["metrics"] { metrics = try Self.listener(value, "metrics", example: "0.0.0.0:7421") }
     }
 
-    private static func listener(_ value: YAMLValue) throws(ConfigurationError) -> Listener {
-        let text = try value.text("metrics")
+    private static let example = text(
+        TopologyNode(id: NodeID(1), city: "", dataCentre: "", address: "10.77.0.1", port: 7_401, adminPort: 7_411))
+
+    private static func listener(
+        _ value: YAMLValue, _ key: String, example: String
+    ) throws(ConfigurationError) -> Listener {
+        let text = try value.text(key)
         // An IPv6 address is usually written in brackets.
         guard let parts = text.wholeMatch(of: #/\[?([0-9A-Fa-f.:]+)\]?:([0-9]+)/#),
             TopologyFile.isNumericAddress(String(parts.1)), let port = UInt16(parts.2), port > 0
         else {
             throw value.error(
-                "metrics is '\(text)'", "give an IP address of this machine and a port, as in 0.0.0.0:7421")
+                "\(key) is '\(text)'", "give an IP address of this machine and a port, as in \(example)")
         }
         return Listener(address: String(parts.1), port: port)
     }
 
-    /// The text of `node.yaml` for a node whose directory is next to `topology.yaml` and `certificates`.
+    /// The text of `node.yaml` for a node whose directory is next to `certificates`.
     ///
     /// - Parameter metrics: see `ClusterTopology.metricsAddress`.
     package static func text(
-        _ node: NodeID, data: String = "data", allowFaults: Bool = false, logLevel: String = "info",
+        _ node: TopologyNode, data: String = "data", allowFaults: Bool = false, logLevel: String = "info",
         logFormat: LogFormat = .text, metrics: String? = nil
     ) -> String {
         let line = metrics.map { "metrics: \(JSON.text($0))\n" } ?? ""
         return """
-            # Node \(node) of the cluster in the directory above. Paths count from this file.
+            # Node \(node.id) of the cluster in the directory above. Paths count from this file.
             version: 1
-            node: \(node)
-            topology: ../topology.yaml
+            node: \(node.id)
+            \(addressLines(node).joined(separator: "\n"))
             data: \(data)
-            certificate: ../certificates/node-\(node).pem
-            key: ../certificates/node-\(node).key
+            certificate: ../certificates/node-\(node.id).pem
+            key: ../certificates/node-\(node.id).key
             authority: ../certificates/ca.pem
             revoked: ../certificates/revoked.pem
             allowFaults: \(allowFaults)
@@ -85,6 +94,17 @@ package struct NodeFile: Hashable, Sendable {
             logFormat: \(logFormat.rawValue)
             \(line)
             """
+    }
+
+    /// The same text with the node's new address and ports.
+    package static func readdress(_ text: String, to node: TopologyNode) -> String {
+        text.split(separator: "\n", omittingEmptySubsequences: false).map { old in
+            addressLines(node).first { old.hasPrefix($0.prefix { $0 != " " }) } ?? String(old)
+        }.joined(separator: "\n")
+    }
+
+    private static func addressLines(_ node: TopologyNode) -> [String] {
+        ["listen: \"\(node.listenHost):\(node.port)\"", "adminPort: \(node.adminPort)"]
     }
 
     /// Removes `.` and `..` from a path.

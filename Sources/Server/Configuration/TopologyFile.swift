@@ -10,7 +10,7 @@ package enum TopologyFile {
         try plan(text: try readText(path, what: "topology file"), file: path)
     }
 
-    /// Reads the topology file that nodes and clients use. This file must be complete.
+    /// Reads the topology file that commands and clients use. This file must be complete.
     package static func topology(path: String) throws(ConfigurationError) -> ClusterTopology {
         let plan = try plan(path: path)
         func missing(_ what: String) -> ConfigurationError {

@@ -8,19 +8,12 @@ import Wire
 
 /// The pages of the admin port, and of the metrics address.
 extension ClearingNode {
-    func adminPages() -> [String: () -> HTTPResponse] {
-        [
-            "GET /metrics": { [unowned self] in metricsPage() },
-            "GET /status": { [unowned self] in HTTPResponse(JSON.text(status()) + "\n", type: "application/json") },
-            "GET /healthz": { [unowned self] in health() },
-        ]
-    }
-
-    func publicPages() -> [String: () -> HTTPResponse] {
-        [
-            "GET /metrics": { [unowned self] in recentMetrics() },
-            "GET /healthz": { [unowned self] in health() },
-        ]
+    func page(_ page: NodePage, isPublic: Bool) -> HTTPResponse {
+        switch page {
+        case .metrics: isPublic ? recentMetrics() : metricsPage()
+        case .status: HTTPResponse(JSON.text(status()) + "\n", type: "application/json")
+        case .healthz: health()
+        }
     }
 
     private func metricsPage() -> HTTPResponse { HTTPResponse(metrics().text, type: MetricsText.contentType) }
@@ -42,9 +35,9 @@ extension ClearingNode {
     }
 
     private func status() -> NodeStatus {
-        var status = NodeStatus(cluster: cluster, replica: configuration.replica, groups: engine.groupStatuses())
+        var status = NodeStatus(cluster: cluster, replica: replica, groups: engine.groupStatuses())
         status.ready = engine.isRunning
-        status.peers = configuration.peers.filter { engine.isConnected(to: $0) }.map(\.rawValue)
+        status.peers = peers.map(\.id).filter { engine.isConnected(to: $0) }.map(\.rawValue)
         status.damagedRecords = engine.metrics.damagedRecords
         for index in status.shards.indices {
             let shard = ShardID(status.shards[index].id)
@@ -66,7 +59,7 @@ extension ClearingNode {
             commits: .init(engine.metrics.commitTime), syncs: .init(diskStatistics.syncTime),
             queued: engine.queuedRecords,
             links: engine.roundTrips.map { .init(peer: $0.node.rawValue, roundTripMs: $0.span.milliseconds) })
-        status.certificates = certificateReloads
+        status.certificates = ports.certificateReloads
         status.faults = faultStatus
         return status
     }

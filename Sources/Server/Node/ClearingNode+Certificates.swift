@@ -1,3 +1,4 @@
+import ClearingModel
 import Dispatch
 import Engine
 import Glibc
@@ -5,7 +6,7 @@ import NIOCore
 import TLS
 import Wire
 
-/// Reads the certificate files again (SIGHUP), and ends connections that are not trusted any more.
+/// After the certificate files were read again (SIGHUP), ends connections that are not trusted any more.
 ///
 /// New certificates must not move the leadership of a shard. So a link to another node ends only when a new one has
 /// replaced it.
@@ -19,25 +20,11 @@ extension ClearingNode {
     /// Writes the copies of the revocation lists, in their order.
     static let keeper = DispatchQueue(label: "revocations")
 
-    /// After an error, the old certificates stay in use.
-    func reload(server: TLSContext, client: TLSContext) {
-        certificateReloads.reloads += 1
-        do {
-            let credentials = try configuration.credentials()
-            let isRenewed = try server.reload(credentials)
-            try client.reload(credentials)
-            certificateReloads.error = nil
-            // The event loop must not wait for the disk.
-            Self.keeper.async { [configuration, log] in configuration.keepRevocations(of: credentials, log) }
-            log.write(.certificatesReloaded)
-            renewLinks(all: isRenewed)
-            endDistrusted(links: false)
-            let node = NIOLoopBound(self, eventLoop: loop)
-            loop.scheduleTask(in: Self.timeout) { node.value.endDistrusted(links: true) }
-        } catch {
-            certificateReloads.error = "\(error)"
-            log.write(.certificateReloadFailed, ["error": "\(error)"])
-        }
+    func certificatesReloaded(isRenewed: Bool) {
+        renewLinks(all: isRenewed)
+        endDistrusted(links: false)
+        let node = NIOLoopBound(self, eventLoop: loop)
+        loop.scheduleTask(in: Self.timeout) { node.value.endDistrusted(links: true) }
     }
 
     /// Connects again to the other nodes. The new connections replace the current ones.
@@ -51,7 +38,7 @@ extension ClearingNode {
                 connection.abort()
                 continue
             }
-            if all || tls?.distrust(of: peer) == .authorityRemoved { dial.connector.renew() }
+            if all || ports.server.distrust(of: peer) == .authorityRemoved { dial.connector.renew() }
         }
     }
 
@@ -62,7 +49,7 @@ extension ClearingNode {
     private func endDistrusted(links: Bool) {
         var distrusted: [(id: ConnectionID, why: Distrust)] = []
         for (id, connection) in connections {
-            guard let peer = connection.peer, let why = tls?.distrust(of: peer) else { continue }
+            guard let peer = connection.peer, let why = ports.server.distrust(of: peer) else { continue }
             let isLink = connection.account == FairScheduler.Account.node.rawValue
             if isLink, why == .authorityRemoved, !links { continue }
             distrusted.append((id, why))
@@ -82,14 +69,20 @@ extension ClearingNode {
 
 extension NodeConfiguration {
     /// Reads the certificate files, and checks that this node can use them.
-    func credentials() throws -> TLSCredentials {
+    ///
+    /// - Parameter known: the node's cluster; `nil` = the one that its certificate names.
+    func credentials(in known: ClusterID? = nil) throws -> (credentials: TLSCredentials, cluster: ClusterID) {
         // The revocation lists come last: the CA file never lacks the authority of a list that is read after it.
         let credentials = TLSCredentials(
             authorityPEM: try Self.bytes(certificates.authority),
             certificatePEM: try Self.bytes(certificates.certificate), keyPEM: try Self.bytes(certificates.key),
             revokedPEM: try certificates.revoked.map { try Self.bytes($0) })
-        do {
-            try credentials.check(.node(node), in: topology.cluster)
+        let cluster: ClusterID
+        do throws(TLSError) {
+            try credentials.check()
+            guard let named = known ?? credentials.cluster else { throw .unusable(detail: "it names no cluster") }
+            cluster = named
+            try credentials.check(.node(node), in: cluster)
         } catch {
             let own = [certificates.certificate, certificates.key]
             let files: [String] =
@@ -111,7 +104,7 @@ extension NodeConfiguration {
                     isConfiguration: true, description: "\(file): \(error). The node last used \(keptRevocations)")
             }
         }
-        return credentials
+        return (credentials, cluster)
     }
 
     /// A copy of the revocation lists that the node has used last. So a restart refuses older lists too.

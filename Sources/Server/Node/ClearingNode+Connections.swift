@@ -4,7 +4,13 @@ import NIOCore
 import TLS
 
 /// Passes bytes and events from the TLS connections to the engine.
-extension ClearingNode: SecureConnectionDelegate {
+extension ClearingNode: NodeStage {
+    func accepted(_ connection: SecureConnection, from address: SocketAddress?) {
+        let node = addresses.node(at: address?.plainIPAddress)
+        connection.account = FairScheduler.Account.handshake(from: address, node: node).rawValue
+        connectionLimits.evictee(for: connection, isFromNode: node != nil, log)?.abort()
+    }
+
     package func mayReceive(_ connection: SecureConnection) -> Bool {
         scheduler.mayReceive(connection, now: clock.monotonic)
     }
@@ -91,8 +97,7 @@ extension ClearingNode: SecureConnectionDelegate {
     /// Looks up the other nodes while they are not connected. A node may have moved. When it connects, its new address
     /// must be known already: see `ConnectionLimits`.
     func findCallers() {
-        for node in configuration.topology.nodes
-        where node.id != configuration.node && !engine.isConnected(to: node.id) {
+        for node in peers where !engine.isConnected(to: node.id) {
             HostNames.system.find(node.address, on: loop) { [unowned self] answer in
                 // After a failed lookup, the node is probably still where it was.
                 guard case .success(let found) = answer else { return }

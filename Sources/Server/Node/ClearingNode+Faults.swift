@@ -51,7 +51,11 @@ extension ClearingNode {
     ///
     /// - Parameter peer: the other node; `nil` = a client.
     func makeGate(for id: ConnectionID, to peer: NodeID? = nil) {
-        let distance = peer.map { configuration.topology.distance(from: configuration.node, to: $0) } ?? .zero
+        let distance = peer.map { engine.map.topology.distance(from: configuration.node, to: $0) } ?? .zero
+        if let gate = gates[id] {
+            gate.distance = distance
+            return
+        }
         guard peer == nil ? faults.areClientsPartitioned : configuration.faultsFile != nil || distance > .zero else {
             return
         }

@@ -23,7 +23,7 @@ extension ClearingNode {
             Meter("suanpan_resident_bytes", "Resident memory of the process.") { _ in ProcessClock.residentBytes },
             Meter(
                 "suanpan_certificate_expiry_seconds", "Time until the node's certificate expires; negative afterwards.",
-                \.tls?.certificateSecondsLeft),
+                \.ports.server.certificateSecondsLeft),
             Meter(
                 "suanpan_fault_active", "1 for each injected fault. peer is a node, or 'clients', or empty.",
                 by: ["kind", "peer"]
@@ -56,7 +56,7 @@ extension ClearingNode {
                 page.add(Double(node.engine.clientCount) / Double(node.connectionLimits.clients), "connections")
                 page.add(node.connectionLimits.handshakeFill, "handshakes")
                 page.add(Double(node.memory.bytes) / Double(Limits.clientMemoryBytes), "client_memory")
-                page.add(node.pageServers.map(\.fill).max() ?? 0, "http_connections")
+                page.add(node.ports.pageServers.map(\.fill).max() ?? 0, "http_connections")
                 page.add(ProcessClock.memoryFill, "memory")
             },
 

@@ -6,7 +6,7 @@ import NIOCore
 import TLS
 import Wire
 
-/// One node process. Sockets and engine run on one event loop; disk operations run on other threads.
+/// A node that has an incarnation and a map. Sockets and engine run on one event loop; disk operations run on other threads.
 ///
 /// ```
 ///  sockets ──▶ SecureConnection ──▶ Engine ──▶ effects ──▶ DiskThreads (log, read) ──▶ completions ──▶ Engine
@@ -16,11 +16,13 @@ import Wire
 /// In each loop iteration, NIO reads every socket that is ready, and then `endIteration` runs once. All code of this
 /// class runs on the event loop.
 package final class ClearingNode: NIOScheduledCallbackHandler {
+    unowned let ports: NodePorts
     let configuration: NodeConfiguration
+    let replica: ReplicaID
     let loop: any EventLoop
     let log: EventLog
     let engine: Engine
-    var cluster: ClusterID { configuration.topology.cluster }
+    var cluster: ClusterID { ports.cluster }
     var clock = ProcessClock()
     var disks: DiskThreads?
     var diskStatistics = DiskStatistics()
@@ -39,20 +41,19 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
     private var isInIteration = false
     /// A tick ends an iteration every few milliseconds, if the loop comes to it.
     private static let longIteration = MonotonicTime.Span.milliseconds(10)
-    var listener: Listener?
-    /// Has the node's certificate.
-    var tls: TLSContext?
-    var certificateReloads = NodeStatus.Certificates()
-    /// For the admin port, and for the metrics address if there is one.
-    var pageServers: [AdminServer] = []
     /// The last `/metrics` of the metrics address.
     var publicMetrics: (page: HTTPResponse, madeAt: MonotonicTime)?
-    /// The timer of `findCallers`.
-    var lookUps: RepeatedTask?
+    /// The timer of `findCallers`, and for `freeMemory`.
+    private var lookUps: RepeatedTask?
+    private let freeMemory = FreeMemory()
     /// The timer of the next `tick`.
     private(set) var nextTick: (due: MonotonicTime, timer: NIOScheduledCallback)?
     /// One for each other node.
     var dials: [Dial] = []
+    /// The number of the map that the dials follow.
+    var followedMap: UInt64 = 0
+    /// The node has said goodbye, and dials nobody any more.
+    private(set) var isLeaving = false
     /// The active injected faults, and what they did on connections that have ended.
     var faults = NodeFaults()
     var faultReport = NodeFaultReport()
@@ -63,26 +64,25 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
     /// The timer for what waits in the gates.
     var nextRelease: (due: MonotonicTime, timer: Scheduled<Void>)?
     private var iterationIsScheduled = false
-    private var isEnding = false
-    var ended: ((NodeEnd) -> Void)?
+    private var isEnding: Bool { ports.isEnding }
 
     /// - Parameter descriptors: how many files and sockets the process may have open.
     init(
-        configuration: NodeConfiguration, descriptors: Int, diskGate: DiskGate?, loop: any EventLoop,
-        passes: LoopPasses, log: EventLog
+        _ replica: ReplicaID, _ map: ClusterMap, ports: NodePorts, descriptors: Int, diskGate: DiskGate?,
+        passes: LoopPasses
     ) {
-        self.configuration = configuration
-        connectionLimits = ConnectionLimits(descriptors: descriptors, nodes: configuration.topology.nodes.count)
-        self.loop = loop
+        self.replica = replica
+        self.ports = ports
+        (configuration, loop, log) = (ports.configuration, ports.loop, ports.log)
+        connectionLimits = ConnectionLimits(descriptors: descriptors, nodes: map.topology.nodes.count)
         scheduler = FairScheduler(passes: passes)
-        self.log = log
         self.diskGate = diskGate
         // The engine compares later times with its first one. So a wrong clock must be wrong from the beginning.
         let faults = try? configuration.faults()
         if let faults { clock.wallOffset = faults.clockMicroseconds }
         var generator = SystemRandomNumberGenerator()
         var settings = EngineConfiguration(
-            replica: configuration.replica, topology: configuration.topology, seed: generator.next(),
+            replica: replica, map: map, seed: generator.next(),
             secret: ClusterSecret(using: &generator))
         settings.discardsLog = faults?.discardsLog ?? false
         engine = Engine(configuration: settings, now: clock.monotonic, wall: clock.wall)
@@ -97,6 +97,19 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         engine.start()
         carryOut(engine.takeEffects())
         scheduleTick(after: clock.monotonic)
+        followMap()
+        let node = NIOLoopBound(self, eventLoop: loop)
+        lookUps = loop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in
+            node.value.findCallers()
+            node.value.engine.freeMemoryBytes = node.value.freeMemory.poll()
+        }
+        log.write(
+            .started,
+            [
+                "address": "\(configuration.listen.address):\(configuration.listen.port)",
+                "admin": "127.0.0.1:\(configuration.adminPort)", "replica": "\(replica)",
+                "data": "\(configuration.dataDirectory)",
+            ])
     }
 
     /// Sets the timer of the next tick, unless an earlier one is set.
@@ -144,6 +157,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         let effects = engine.takeEffects()
         carryOut(effects)
         engine.reuse(effects)
+        followMap()
         let end = clock.monotonic
         iterationTime.add(end - start)
         longestIteration.ended(now: end)
@@ -214,7 +228,8 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
     private func awaitDrained(until deadline: MonotonicTime) {
         if engine.isDrained || clock.monotonic >= deadline {
             // The other nodes connect again as soon as they receive the goodbye. This node must not accept them.
-            listener?.close()
+            ports.listener?.close()
+            isLeaving = true
             for dial in dials { dial.connector.unwant() }
             engine.sayGoodbye()
             carryOut(engine.takeEffects())
@@ -227,10 +242,14 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         loop.scheduleTask(in: .milliseconds(10)) { node.value.awaitDrained(until: deadline) }
     }
 
-    func end(_ reason: NodeEnd) {
-        guard !isEnding else { return }
-        isEnding = true
-        ended?(reason)
+    func end(_ reason: NodeEnd) { ports.end(reason) }
+
+    func close() {
+        isLeaving = true
+        lookUps?.cancel()
+        nextTick?.timer.cancel()
+        for dial in dials { dial.connector.unwant() }
+        for connection in connections.values { connection.abort() }
     }
 }
 

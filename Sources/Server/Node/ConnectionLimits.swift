@@ -15,8 +15,9 @@ package struct ConnectionLimits {
         var isFromNode: Bool
     }
 
-    let clients: Int
-    package let handshakes: Int
+    private let descriptors: Int
+    package private(set) var clients = 0
+    package private(set) var handshakes = 0
     private var waiting: [ObjectIdentifier: Handshake] = [:]
     private var handshakeCount: UInt64 = 0
     /// Clients above the limit that are being sent a refusal, the oldest first.
@@ -40,6 +41,12 @@ package struct ConnectionLimits {
 
     /// - Parameter descriptors: how many files and sockets the process may have open.
     package init(descriptors: Int, nodes: Int) {
+        self.descriptors = descriptors
+        reserve(nodes: nodes)
+    }
+
+    /// Sets descriptors aside for the links of a cluster with so many nodes.
+    package mutating func reserve(nodes: Int) {
         let free = max(Self.fewest, descriptors - Self.reserved - Self.perNode * nodes)
         handshakes = min(Self.maximumHandshakes, free / 4)
         clients = free - handshakes - Limits.operatorConnections

@@ -6,6 +6,7 @@ import TLS
 /// know the other's address. If both succeed, the engines keep the same one of the two connections.
 final class Dial {
     let peer: NodeID
+    private let address: (host: String, port: UInt16)
     private(set) var connection: SecureConnection?
     private(set) var connector: Connector!
     private let failed: (_ reason: String, _ isNew: Bool) -> Void
@@ -24,6 +25,7 @@ final class Dial {
         failed: @escaping (_ reason: String, _ isNew: Bool) -> Void
     ) {
         self.peer = peer.id
+        address = (peer.address, peer.port)
         self.failed = failed
         connector = Connector(
             on: loop, address: peer.address, port: Int(peer.port), from: local, seed: seed,
@@ -37,10 +39,15 @@ final class Dial {
                 connection = made
                 return made
             },
-            failed: { [unowned self] error in
+            failed: { [weak self] error in
+                // An attempt may outlive a dial that the map has replaced.
+                guard let self else { return }
                 report("\(error)", isLasting: connector.failures >= Self.timeout)
             })
     }
+
+    /// Whether it dials this node, at this address.
+    func leads(to node: TopologyNode) -> Bool { node.id == peer && (node.address, node.port) == address }
 
     /// A TLS handshake with the other node has succeeded.
     func established() { reported = nil }

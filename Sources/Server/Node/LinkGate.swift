@@ -28,6 +28,12 @@ package final class LinkGate {
         outgoing = Direction(distance: distance)
     }
 
+    /// The one-way latency to the peer. What waits already keeps its time.
+    package var distance: MonotonicTime.Span {
+        get { outgoing.distance }
+        set { outgoing.distance = newValue }
+    }
+
     /// Changes the faults. What waits is released with the new delay and rate.
     package func set(incoming: NodeFaults.Way, outgoing: NodeFaults.Way, now: MonotonicTime) {
         self.incoming.set(incoming, now)
@@ -92,7 +98,7 @@ private struct Direction {
     /// node would hear nothing for seconds, and end the connection.
     private static let pieceBytes = 16 << 10
 
-    private let distance: MonotonicTime.Span
+    var distance: MonotonicTime.Span
     private var fault = NodeFaults.Way()
     private var held: [Held] = []
     private(set) var heldBytes = 0

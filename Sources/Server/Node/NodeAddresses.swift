@@ -9,11 +9,14 @@ package struct NodeAddresses: Sendable {
 
     package init() {}
 
-    /// A node has these addresses now, according to the topology or to a lookup of the node's name.
+    /// A node has these addresses now, according to the map or to a lookup of the node's name.
     package mutating func found(_ node: NodeID, at addresses: [String]) { listed[node] = addresses }
 
     /// A node has shown its certificate, and this is its address.
     package mutating func learn(_ node: NodeID, at address: String) { proved[node] = address }
+
+    /// A node has left the map, or has another address there.
+    package mutating func forget(_ node: NodeID) { (listed[node], proved[node]) = (nil, nil) }
 
     /// The node at this IP address; `nil` = not known.
     package func node(at address: String?) -> NodeID? {

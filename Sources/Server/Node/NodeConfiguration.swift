@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Everything that a node needs to start, from `node.yaml`, the topology file, and the disk's identity file.
+/// What `node.yaml` says. The node's certificate names its cluster, and its disk has its incarnation and the map.
 package struct NodeConfiguration: Sendable {
     /// PEM files: the cluster's CA, this node's certificate and key, and the revocation lists.
     package struct CertificateFiles: Hashable, Sendable {
@@ -19,9 +19,10 @@ package struct NodeConfiguration: Sendable {
     }
 
     package var node: NodeID
-    /// The number of this node's disk, from the identity file. It grows with every new, empty disk.
-    package var incarnation: Incarnation
-    package var topology: ClusterTopology
+    /// An IP address, from which the node also connects to other nodes. 0.0.0.0 = all addresses of the machine.
+    package var listen: (address: String, port: UInt16)
+    /// On 127.0.0.1.
+    package var adminPort: UInt16
     /// Absolute path of the directory with the log and the checkpoints.
     package var dataDirectory: String
     package var certificates: CertificateFiles
@@ -32,15 +33,13 @@ package struct NodeConfiguration: Sendable {
     /// The version of the program, for `/metrics`.
     package var version: String
 
-    /// - Precondition: the topology has a node with this id.
     package init(
-        node: NodeID, incarnation: Incarnation, topology: ClusterTopology, dataDirectory: String,
+        node: NodeID, listen: (address: String, port: UInt16), adminPort: UInt16, dataDirectory: String,
         certificates: CertificateFiles, faultsFile: String?, metrics: (address: String, port: UInt16)?, version: String
     ) {
-        precondition(topology.node(node) != nil, "the topology has no node \(node)")
         self.node = node
-        self.incarnation = incarnation
-        self.topology = topology
+        self.listen = listen
+        self.adminPort = adminPort
         self.dataDirectory = dataDirectory
         self.certificates = certificates
         self.faultsFile = faultsFile
@@ -48,8 +47,6 @@ package struct NodeConfiguration: Sendable {
         self.version = version
     }
 
-    package var replica: ReplicaID { ReplicaID(node: node, incarnation: incarnation) }
-    var peers: [NodeID] { topology.nodes.map(\.id).filter { $0 != node } }
-    /// This node's own entry in the topology. The node listens on its address, and connects to other nodes from it.
-    package var own: TopologyNode { topology.node(node)! }
+    /// `nil` = any.
+    var ownAddress: String? { ["0.0.0.0", "::"].contains(listen.address) ? nil : listen.address }
 }

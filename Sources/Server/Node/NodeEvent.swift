@@ -28,7 +28,7 @@ package enum NodeEvent: String, CaseIterable, Sendable {
         case .stopped: (.notice, "node stopped")
         case .fatal: (.critical, "the node cannot continue")
         case .peerUnreachable: (.warning, "cannot connect to peer")
-        case .wrongPeer: (.error, "another node has the peer's address; check the topology")
+        case .wrongPeer: (.error, "another node has the peer's address; check the addresses of both")
         case .handshakeFailed: (.warning, "connection refused in its TLS handshake")
         case .handshakeEvicted: (.warning, "connection closed: too many handshakes in progress")
         case .unknownCertificate: (.warning, "connection refused: the certificate is not for this cluster")

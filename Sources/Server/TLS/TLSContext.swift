@@ -41,6 +41,11 @@ extension TLSCredentials {
     /// The roles that the certificate names; none if it cannot be read.
     package var uris: [String] { (try? Certificate.read(pem: certificatePEM, what: "certificate"))?.first?.uris ?? [] }
 
+    /// The cluster in which the certificate has its first role; `nil` = none.
+    package var cluster: ClusterID? {
+        uris.compactMap { $0.split(separator: "/").dropFirst().first.flatMap { ClusterID(String($0)) } }.first
+    }
+
     /// Also checks that the certificate names `role` in `cluster`.
     package func check(_ role: CertificateHolder, in cluster: ClusterID) throws(TLSError) {
         try check()

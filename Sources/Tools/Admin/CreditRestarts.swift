@@ -36,6 +36,7 @@ struct CreditRestarts {
         var left = streams
         var ticket = UInt64.random(in: 0...UInt64.max)
         var failure = ""
+        var leaderlessSince: ContinuousClock.Instant?
         try await waitUntil(every: .milliseconds(200), for: timeout) {
             failure = ""
             for stream in left {
@@ -44,9 +45,13 @@ struct CreditRestarts {
                 } catch let error as ClientError {
                     try Task.checkCancellation()
                     failure = " (\(error))"
+                    break
                 }
             }
-            guard left.isEmpty else { return false }
+            guard left.isEmpty else {
+                try await requireLeaders(of: left, missingSince: &leaderlessSince)
+                return false
+            }
             // A source may have lost an earlier restart, and learns of it only now. Then it needs another request.
             ticket &+= 1
             return try await waitUntil(for: .seconds(3)) {
@@ -59,6 +64,18 @@ struct CreditRestarts {
             waitingFor: "the restart of credits", timeout,
             state: "those from shard \(first.source) to shard \(first.destination) still wait\(failure). "
                 + "The same command continues")
+    }
+
+    /// Throws an error if a shard of these streams has lost its quorum meanwhile. Waiting would not help.
+    private func requireLeaders(of streams: [Stream], missingSince since: inout ContinuousClock.Instant?) async throws {
+        let leaderless = try await StatusPoll(client, workspace).leaderless.filter { shard in
+            streams.contains { $0.source == shard || $0.destination == shard }
+        }
+        since = leaderless.isEmpty ? nil : since ?? .now
+        guard let since, .now - since > .seconds(Recovery.outageSeconds) else { return }
+        throw LaunchError.failed(
+            "no leader for \(leaderless.named): 'suanpan cluster status\(workspace.flag)' says which nodes to bring "
+                + "back. Then the same command continues")
     }
 
     /// Returns whether the source has committed the restart. Before that, a change of its leader would lose the

@@ -57,33 +57,32 @@ package struct Recovery: Sendable {
             throw LaunchError.failed(
                 "some shards still have no leader: 'suanpan cluster status\(flag)' shows them; try again")
         }
-        // These replicas run, but do not vote yet. They come from this recovery, or from an earlier one that was
-        // interrupted.
-        let waiting = poll.waiting
-        for (replica, shards) in waiting {
-            try await client.replace(replica, in: shards, isStarting: true, timeout: end - .now)
+        // These shards may also come from an earlier recovery that was interrupted.
+        let lossy = try workspace.state().recovering
+        guard acceptLoss || lossy.isEmpty else {
+            throw LaunchError.failed(
+                "the recovery of \(lossy.named) was interrupted: 'suanpan cluster recover --accept-loss\(flag)' "
+                    + "finishes it")
         }
-        var lossy: [ShardID] = []
-        if acceptLoss {
-            lossy = try recovered(leaderless, client.topology)
-            if lossy.contains(.directory) { try await skipLostVersions(poll) }
-            try await restarts.restart(restarts.streams(with: lossy), timeout: end - .now)
-        }
-        if leaderless.isEmpty, waiting.isEmpty {
-            report("every shard has a leader, and every running replica votes: there is nothing to recover")
+        if lossy.isEmpty {
+            report("every shard has a leader: there is nothing to recover")
             let stopped = try stoppedWithData()
             if !stopped.isEmpty {
                 report("stopped nodes start with 'suanpan cluster restart \(stopped.target)\(flag)'")
             }
             return
         }
+        if lossy.contains(.directory) { try await skipLostVersions(poll) }
+        try await restarts.restart(restarts.streams(with: lossy), timeout: end - .now)
+        try workspace.update { $0.recovering = [] }
         report("recovered: every shard has a leader")
-        if !lossy.isEmpty {
-            report(
-                "subscribers must begin again with a cursor from before the loss: "
-                    + "'suanpan payment subscribe N --from start\(flag)'")
-        }
-        if !waiting.isEmpty { report("voting again: \(waiting.map(\.replica.node).named)") }
+        report(
+            "subscribers must begin again with a cursor from before the loss: "
+                + "'suanpan payment subscribe N --from start\(flag)'")
+        let absent = client.topology.nodes.map(\.id).filter { !poll.replying.contains($0) }
+        guard !absent.isEmpty else { return }
+        let start = try workspace.isElsewhere() ? "" : ": 'suanpan cluster restart \(absent.target)\(flag)'"
+        report("start \(absent.named) on empty disks, which are then refilled\(start)")
     }
 
     /// A shard ignores changes whose versions it has had before. So the recovered directory uses up the versions that
@@ -100,15 +99,6 @@ package struct Recovery: Sendable {
         report(
             "the directory may have lost its newest changes: import participants, permissions and blocks again, and "
                 + "compare 'suanpan oversight block list\(flag)' with the authorities' orders")
-    }
-
-    /// The shards that may have lost payments. An earlier recovery may have been interrupted before it restarted their
-    /// credits. The nodes that it has marked as lost are still marked.
-    private func recovered(_ leaderless: [ShardID], _ topology: ClusterTopology) throws -> [ShardID] {
-        let lost = try workspace.state().nodes.filter { $0.rejoin == .needed }.map(\.nodeID)
-        return topology.placements.filter { placement in
-            leaderless.contains(placement.shard) || placement.nodes.contains { lost.contains($0) }
-        }.map(\.shard)
     }
 
     /// Restarts the credits that have stopped. Without `--accept-loss`, only shows them.
@@ -133,10 +123,10 @@ package struct Recovery: Sendable {
     }
 
     /// For every shard without a leader, starts an unsafe recovery from the most up-to-date remaining replica. The
-    /// nodes of these shards that do not run have to come back as new replicas.
+    /// nodes of these shards that do not run have to come back on empty disks.
     private func recoverUnsafely(_ poll: StatusPoll, show: ([Source]) -> Void) async throws {
         try requireEveryDisk(poll)
-        let sources = try poll.best(client.topology).map { shard, replica in
+        let sources = try poll.best().map { shard, replica in
             Source(
                 id: shard, replicasLeft: poll.survivors(of: shard).count, node: replica.node,
                 lastIndex: replica.status.lastIndex, ledgerTime: replica.status.ledgerTime.rawValue)
@@ -148,16 +138,18 @@ package struct Recovery: Sendable {
                     + "acknowledged. If none of these disks can be brought back, "
                     + "'suanpan cluster recover --accept-loss\(flag)' recovers from the replicas above")
         }
-        let placed = Set(poll.leaderless.flatMap { client.topology.placement(of: $0)!.nodes })
-        let absent = placed.subtracting(poll.replicas.map(\.node)).sorted()
         // A task of its own is not cancelled half way.
-        try await Task { try await recover(from: sources, without: absent) }.value
+        try await Task { try await recover(from: sources, without: poll.lostDisks) }.value
     }
 
-    private func recover(from sources: [Source], without absent: [NodeID]) async throws {
-        // Mark these nodes before the first shard continues. Otherwise two of them could start in between with their
+    private func recover(from sources: [Source], without lost: [ReplicaID]) async throws {
+        // Mark these disks before the first shard continues. Otherwise two of them could start in between with their
         // old data. They would be a quorum of the old Raft group, and would decide payments on their own.
-        let before = try workspace.markLost(absent)
+        let before = try workspace.state()
+        try workspace.update { state in
+            for disk in lost { state.update(disk.node) { $0.lostIncarnation = disk.incarnation } }
+            state.recovering = Set(state.recovering + sources.map(\.id)).sorted()
+        }
         var isChanged = false
         do {
             for source in sources {
@@ -170,7 +162,9 @@ package struct Recovery: Sendable {
             }
         } catch {
             // Undo the mark only if the node has refused. If the node has not replied, the shard may have continued.
-            if !isChanged, error is LaunchError { try workspace.unmarkLost(before) }
+            if !isChanged, error is LaunchError {
+                try workspace.update { ($0.nodes, $0.recovering) = (before.nodes, before.recovering) }
+            }
             throw error
         }
     }
@@ -183,9 +177,7 @@ package struct Recovery: Sendable {
         try await Task.sleep(for: .milliseconds((Limits.electionTimeoutMaximum * 2).milliseconds))
         var waiting = Set(client.topology.placements.map(\.shard))
         while true {
-            let nodes =
-                try workspace.isElsewhere() ? client.topology.nodes.map(\.id) : workspace.supervision()?.runningNodes
-            var poll = try await StatusPoll(client, nodes ?? [])
+            var poll = try await StatusPoll(client, workspace)
             waiting.formIntersection(poll.leaderless)
             poll.leaderless = waiting.sorted()
             if waiting.isEmpty || .now >= timeout { return poll }

@@ -19,8 +19,6 @@ package enum LaunchError: Error, Codable, Sendable, CustomStringConvertible {
     /// Something did not happen in time.
     case timeout(waitingFor: String, Duration, state: String)
     case failed(String)
-    /// The node cannot start with what is on its disk. The command brings it back with an empty one (exit code 78).
-    case mustRejoin(NodeID, why: String, command: String)
     /// The user stopped the command (exit code 130).
     case interrupted
 
@@ -34,8 +32,6 @@ package enum LaunchError: Error, Codable, Sendable, CustomStringConvertible {
         case .takenOver(let workspace): "another command has stopped the cluster in \(workspace)"
         case .configuration(let text), .usage(let text), .failed(let text): text
         case .file(let path, let action, let code): "cannot \(action) \(path): \(String(cString: strerror(code)))"
-        case .mustRejoin(let node, let why, let command):
-            "node \(node) cannot start, because \(why): '\(command)' brings it back"
         case .several(let errors): errors.map(\.description).joined(separator: "\n")
         case .interrupted: "interrupted"
         case .timeout(let what, let time, let state):
@@ -54,7 +50,7 @@ package enum LaunchError: Error, Codable, Sendable, CustomStringConvertible {
     package var exitCode: Int32 {
         switch self {
         case .noCluster, .notRunning: 69
-        case .configuration, .mustRejoin: 78
+        case .configuration: 78
         case .usage: 64
         case .interrupted: 130
         case .several(let errors): errors.map(\.exitCode).max() ?? 1

@@ -14,8 +14,9 @@ struct ClusterCommand: ParsableCommand {
               suanpan cluster status
             """,
         subcommands: [
-            ClusterUp.self, ClusterCreate.self, ClusterList.self, ClusterStatusCommand.self, ClusterLogs.self,
-            ClusterRestart.self, ClusterRejoin.self, ClusterRecover.self, ClusterCertificates.self,
+            ClusterUp.self, ClusterCreate.self, ClusterInit.self, ClusterList.self, ClusterStatusCommand.self,
+            ClusterLogs.self,
+            ClusterRestart.self, ClusterRecover.self, ClusterCertificates.self,
             GenerateCommand.self, ClusterDown.self, ClusterPurge.self,
         ],
         groupedSubcommands: [
@@ -141,14 +142,22 @@ struct ClusterRestart: AsyncParsableCommand {
             The target 'banks' restarts the simulated banks. Open authorisation requests then time out. \
             'gateways' restarts the gateways.
 
-            Example:
+            A node on an empty disk just starts, and its shards refill it. --wipe empties the disk first, but only if \
+            every shard has a quorum without the node.
+
+            Examples:
               suanpan cluster restart 3
+              suanpan cluster restart 3 --wipe
             """)
     @OptionGroup var options: TargetOptions
     @Flag(help: "Enable the injection of network, disk and clock faults.") var allowFaults = false
+    @Flag(help: "Delete the data of one node before it starts.") var wipe = false
 
     func run() async throws {
         let (workspace, supervisor) = (options.workspace, SupervisorClient.noting(options.workspace))
+        guard !wipe || UInt32(options.target) != nil else {
+            throw FlagError("--wipe is for one node at a time: give its id, as in 3")
+        }
         guard options.target != "banks" else {
             guard try workspace.state().hasBanks, try !workspace.isElsewhere() else {
                 throw LaunchError.usage(
@@ -165,6 +174,10 @@ struct ClusterRestart: AsyncParsableCommand {
         }
         let nodes = try await options.nodes()
         if allowFaults { try workspace.allowFaults() }
+        if wipe {
+            try await untilInterrupted { try await supervisor.wipe(nodes[0]) }
+            return Terminal.out("restarted on an empty disk: \(nodes.named). Its shards refill it")
+        }
         let started = try await untilInterrupted { try await supervisor.restart(nodes) }
         Terminal.out("restarted: \(started.isEmpty ? "no node" : started.named)")
     }

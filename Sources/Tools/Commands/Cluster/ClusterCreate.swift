@@ -33,7 +33,7 @@ struct ClusterCreate: AsyncParsableCommand {
         try await workspace.create(request) { Terminal.note($0) }
         let next =
             try workspace.isElsewhere()
-            ? "docs/operating/deployment.md says what to copy to which machine"
+            ? "docs/operating/deployment.md says what to copy to which machine, and how to found it"
             : "'suanpan cluster up\(workspace.flag)' starts it"
         Terminal.out("the cluster's files are in \(workspace.root). \(next)")
     }

@@ -12,7 +12,8 @@ struct ClusterRecover: AsyncParsableCommand {
         discussion: """
             Without --accept-loss it changes nothing: it shows from which replica each shard would recover. With \
             --accept-loss, payments that only the lost disks had are gone, even if they were acknowledged. What they \
-            have credited to participants of other shards is reversed.
+            have credited to participants of other shards is reversed. The lost nodes then start on empty disks, and are \
+            refilled.
 
             With --credits it only restarts the halted credit streams that 'suanpan cluster status' shows.
 
@@ -29,7 +30,6 @@ struct ClusterRecover: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        defer { for advice in (try? workspace.rejoinAdvice()) ?? [] { report(advice) } }
         let recovery = try Recovery(
             workspace, acceptsLoss: acceptLoss, lost: lost.map { NodeID($0) }, timeout: timeout.duration,
             report: { report($0) })

@@ -8,7 +8,7 @@ import Text
 struct ClusterUp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "up",
-        abstract: "Start the cluster, and create it first if there is none.",
+        abstract: "Start the cluster, and create and found it first if there is none.",
         discussion: """
             The command waits until the cluster can clear payments. An existing cluster starts as it is: of the flags \
             for a new cluster, it takes only --allow-faults and --ports.
@@ -91,7 +91,7 @@ struct ClusterUp: AsyncParsableCommand {
         } catch {
             if Task.isCancelled { throw Abandoned() }
             guard !isNew, let running = try workspace.supervision()?.runningNodes, !running.isEmpty else { throw error }
-            // An existing cluster may only need more time, or `cluster rejoin` for a node that has lost its disk.
+            // An existing cluster may only need more time, or `cluster recover` after it has lost disks.
             Terminal.note("running: \(running.named). 'suanpan cluster status\(workspace.flag)' shows the cluster")
             Terminal.note("suanpan: \(error)")
             return (error as? LaunchError)?.exitCode ?? ExitStatus.failed

@@ -35,9 +35,7 @@ struct GenerateKubernetes: ParsableCommand {
         let topology = try options.read()
         let zones = zones(of: topology)
         try check(zones, topology)
-        let texts =
-            [("topology.yaml", TopologyFile.text(topology))]
-            + topology.nodes.map { ("node-\($0.id).yaml", NodeFile.installed($0, of: topology)) }
+        let texts = topology.nodes.map { ("node-\($0.id).yaml", NodeFile.installed($0, of: topology)) }
         let files = texts.map { name, text -> [String: Any] in ["name": name, "lines": text.split(separator: "\n")] }
         let sets = zones.enumerated().map { index, pods -> [String: Any] in
             ["number": index + 1, "dataCentre": pods[0].node.dataCentre, "replicas": pods.count, "pods": pods]

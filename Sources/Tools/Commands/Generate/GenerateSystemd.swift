@@ -27,6 +27,6 @@ struct GenerateSystemd: ParsableCommand {
 extension NodeFile {
     /// The text of `node.yaml` for a machine that keeps the cluster's files in `/etc/suanpan`.
     static func installed(_ node: TopologyNode, of topology: ClusterTopology) -> String {
-        text(node.id, data: "/var/lib/suanpan/node-\(node.id)", metrics: topology.metricsAddress(of: node))
+        text(node, data: "/var/lib/suanpan/node-\(node.id)", metrics: topology.metricsAddress(of: node))
     }
 }

@@ -4,8 +4,6 @@ import Faults
 import Glibc
 import LocalCluster
 import ServiceLifecycle
-import Subprocess
-import SystemPackage
 
 /// The cluster on which experiments run, one after the other: a new one with its own supervisor, or one that runs
 /// already. The processes of a new one end with this process, whatever happens to it.
@@ -58,7 +56,6 @@ package struct Testbed: Sendable {
             let children = program.map { Supervisor.Program(path: $0) } ?? .own
             try await Supervisor.run(workspace, creating: new, cpus: cpus, program: children, progress: log) { client in
                 try FileStore.replace(mark(workspace), with: try workspace.state().cluster)
-                if let program { try await format(workspace, with: program) }
                 sink.yield(client)
                 try await Task.sleep(for: .seconds(Int32.max))
             }
@@ -83,19 +80,6 @@ package struct Testbed: Sendable {
             guard Task.isShuttingDownGracefully else { throw error }
             await purge(workspace)
             throw LaunchError.interrupted
-        }
-    }
-
-    /// Another version may have another format on disk, so it prepares the disks itself.
-    private static func format(_ workspace: Workspace, with program: String) async throws {
-        for node in try workspace.topology().nodes.map(\.id) {
-            unlink("\(workspace.dataDirectory(node))/identity")
-            let arguments = ["node", "--config", workspace.nodeFile(node), "--format", "--incarnation", "1"]
-            let result = try await Subprocess.run(
-                .path(FilePath(program)), arguments: Arguments(arguments),
-                output: .discarded, error: .string(limit: 4_096))
-            if result.terminationStatus.isSuccess { continue }
-            throw LaunchError.failed("\(program) cannot format node \(node): \(result.standardError)")
         }
     }
 

@@ -88,9 +88,7 @@ extension Workspace {
         let topology = try topology()
         let directories = Dictionary(uniqueKeysWithValues: topology.nodes.map { ($0.id, dataDirectory($0.id)) })
         // Under another topology, a correct log would look invalid.
-        for node in topology.nodes {
-            try OriginalTopology(in: dataDirectory(node.id)).checkIfReadable(topology, from: topologyFile)
-        }
+        try requireUnchanged(topology)
         return try await onThread {
             Auditor.run(
                 topology: topology, directories: directories, journal: journal, notifications: notifications,

@@ -155,17 +155,18 @@ extension ClusterStatus {
         }
     }
 
-    /// One line for each node that cannot start with its disk.
+    /// One line for each node without usable data.
     private var diskReasons: [String] {
         let diskless = Set(nodes.filter { $0.disk != nil }.map(\.id))
-        // A node can rejoin only if the others have a quorum.
+        // An empty disk is refilled only if the others have a quorum.
         let needsRecovery = leaderless.contains { group in
-            group.replicas.count { diskless.contains($0) } > group.replicas.count / 2
+            // Without any data, there is nothing to recover from.
+            diskless.count < nodes.count && group.replicas.count { diskless.contains($0) } > group.replicas.count / 2
         }
         return accepted.compactMap { node in
             guard let disk = node.disk, !lost(node).isEmpty else { return nil }
             let advice = needsRecovery ? "suanpan cluster recover" : disk.advice
-            return "node \(node.id) is stopped, and \(disk.why): \(advice)"
+            return "node \(node.id) is \(node.state), and \(disk.why): \(advice)"
         }
     }
 

@@ -31,8 +31,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         /// not know it.
         @OrNull package var lag: UInt64?
         @OrNull package var freeBytes: UInt64?
-        /// Why a stopped node cannot start with what is on its disk, and the command that brings it back. `nil` = it
-        /// can start.
+        /// Why the node has no usable data, and what brings it back. `nil` = it has.
         @OrNull package var disk: NodeStatus.NotVoting?
         /// The effects of injected faults; `nil` if the node does not allow fault injection.
         package var faults: NodeFaultReport?

@@ -113,7 +113,7 @@ package struct ChildStatus: Codable, Hashable, Sendable {
     /// - Parameter moment: as in `while starting`.
     func failure(_ moment: String, in workspace: Workspace) -> LaunchError {
         if let node, let entry = (try? workspace.state())?.node(node) {
-            if let error = workspace.mustRejoin(entry) { return error }
+            if let error = workspace.refusal(of: entry) { return error }
             if let refusal = workspace.certificates.refusal(of: node) {
                 return .configuration(
                     "node \(node) cannot start, because \(refusal.why): '\(refusal.advice)\(workspace.flag)' issues a "

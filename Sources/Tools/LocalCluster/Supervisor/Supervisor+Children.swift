@@ -14,8 +14,8 @@ extension Supervisor {
     func launch(_ children: [Child]) async throws {
         try requireRunning()
         // After `cluster recover`, the data of such a node contradicts that of its shards.
-        for node in try workspace.state().nodes where node.rejoin == .needed && children.contains(.node(node.nodeID)) {
-            if let error = workspace.mustRejoin(node) { throw error }
+        for node in try workspace.state().nodes where children.contains(.node(node.nodeID)) {
+            if workspace.isGivenUp(node), let error = workspace.refusal(of: node) { throw error }
         }
         var starts: [AsyncThrowingStream<Never, any Error>] = []
         for child in children where now[child.name]?.isRunning != true {

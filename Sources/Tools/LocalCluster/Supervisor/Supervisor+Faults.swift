@@ -56,7 +56,7 @@ extension Supervisor {
         case .wipe:
             await kill(fault.holds)
             try await workspace.requireUnusedDisks(of: nodes)
-            for node in nodes where workspace.hasData(node) { try workspace.setAside(node) }
+            for node in nodes { try workspace.wipe(node) }
         case .pause, .powerOff: try await pause(fault.holds)
         case .restart:
             faultTasks[fault.number] = Task {
@@ -86,13 +86,8 @@ extension Supervisor {
         signal(Array(free), SIGCONT)
         // Nodes that start read their files without a signal.
         await reloadFaults(on: changed)
-        let state = try workspace.state()
-        let nodes = state.nodes.filter { free.contains(Child.node($0.nodeID).name) }.map { node in
-            guard now[node.nodeID]?.isRunning != true, workspace.mustRejoin(node) != nil else {
-                return Child.node(node.nodeID)
-            }
-            return Child(name: "rejoin-\(node.id)", arguments: ["cluster", "rejoin", "\(node.id)"])
-        }
+        let nodes = try workspace.state().nodes.filter { !workspace.isGivenUp($0) }
+            .map { Child.node($0.nodeID) }.filter { free.contains($0.name) }
         let others = now.children.filter { $0.node == nil && free.contains($0.name) }.map(\.child)
         if now.phase == .running { try await launch(nodes + others) }
         return ended

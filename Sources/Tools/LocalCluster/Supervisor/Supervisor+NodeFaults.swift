@@ -36,19 +36,24 @@ extension Supervisor {
         }
         let state = try workspace.state()
         if fault.action == .wipe {
-            let lost = Set(nodes + state.nodes.filter { workspace.mustRejoin($0) != nil }.map(\.nodeID))
-            let shards = try workspace.topology().placements.filter {
-                $0.nodes.count(where: lost.contains) * 2 >= $0.nodes.count
+            let lost = Set(fault.nodes + state.nodes.filter { workspace.diskProblem(of: $0) != nil }.map(\.id))
+            let shards = try workspace.topology().placements.filter { placement in
+                // A replica that is being refilled has no more than an empty one.
+                let isRefilled = { (node: NodeID) in
+                    status.nodes.contains {
+                        $0.id == node.rawValue
+                            && $0.notVoting.contains { $0.shard == placement.shard.rawValue && !$0.reason.stores }
+                    }
+                }
+                return placement.nodes.count { lost.contains($0.rawValue) || isRefilled($0) } * 2
+                    >= placement.nodes.count
             }
             guard shards.isEmpty else {
                 throw .usage(
                     "payments would be lost: most disks of \(shards.map(\.shard).named) would be empty. Wipe fewer "
                         + "nodes")
             }
-            let needed = status.shards(wholeOnlyOn: fault.nodes)
-            guard needed.isEmpty else {
-                throw .failed("runs would be lost: the other replicas of \(needed.named) still fetch them. Wait")
-            }
+            try status.requireRuns(without: nodes)
         }
         // A node that responds says whether it has started with the permission.
         let closed = status.nodes.filter { node in

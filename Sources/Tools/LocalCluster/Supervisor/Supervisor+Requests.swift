@@ -54,8 +54,7 @@ extension Supervisor {
         case .stop(let name): try await change { await $0.kill([name]) }
         case .restart(let nodes): return try await restart(nodes, overridesFaults: true, progress: progress)
         case .unpause(let nodes): return try await change { $0.unpause(nodes, progress: progress) }
-        case .rejoin(let node, let wipe, let overridesFaults, let timeout):
-            return try await rejoin(node, wipe: wipe, overridesFaults: overridesFaults, timeout, progress: progress)
+        case .wipe(let node): try await wipe(node, progress: progress)
         case .reloadCertificates(let node): signal([Child.node(node).name], SIGHUP)
         case .inject(let fault, let duration, let endsWithCaller):
             return try await inject(fault, for: duration, keeper: endsWithCaller ? caller : nil)

@@ -105,7 +105,10 @@ extension Supervisor {
             try requireRunning()
             if now.fault(stopping: child.name) != nil { return true }
             if let status = now[node], !status.isRunning { throw status.failure("while starting", in: workspace) }
-            return await NodeStatus.fetch(entry) != nil
+            if await NodeStatus.fetch(entry) != nil { return true }
+            // A node on an empty disk has no status before its shards have leaders.
+            guard !workspace.hasData(node), let address = try workspace.topology().node(node) else { return false }
+            return (try? await NodeProbe(workspace).inspect(address)) != nil
         }
         guard responds else {
             throw LaunchError.timeout(
@@ -116,26 +119,29 @@ extension Supervisor {
 
     // MARK: - With an empty disk
 
-    /// Gives a stopped node an empty disk and starts it, or continues an earlier attempt. Returns its incarnation.
-    func rejoin(
-        _ node: NodeID, wipe: Bool, overridesFaults: Bool, _ timeout: Duration,
-        progress: @escaping @Sendable (String) -> Void
-    ) async throws -> Incarnation {
-        let isResumed = try await workspace.checkRejoin(node, wipe: wipe)
-        guard now.runningNodes.contains(where: { $0 != node }) else {
-            throw LaunchError.notRunning(workspace: workspace.root)
+    /// Stops a node if it runs, empties its data directory, and starts it.
+    func wipe(_ node: NodeID, progress: @escaping @Sendable (String) -> Void) async throws {
+        try requireRunning()
+        now.changes += 1
+        defer { now.changes -= 1 }
+        // Two wipes at once could each count on the disk of the other.
+        try await change { supervisor in
+            let (workspace, name) = (supervisor.workspace, Child.node(node).name)
+            try await workspace.survey().requireRuns(without: [node])
+            let ran = supervisor.now.runningNodes.contains(node)
+            _ = await supervisor.terminate([node])
+            do {
+                if workspace.hasData(node) { try await workspace.awaitQuorum(without: node, progress: progress) }
+                try await workspace.requireUnusedDisks(of: [node])
+                try workspace.wipe(node)
+            } catch {
+                if ran, supervisor.now.fault(stopping: name) == nil { try await supervisor.launch([.node(node)]) }
+                throw error
+            }
+            progress("node \(node): its disk is empty")
+            supervisor.takeFromFaults([name], progress: progress)
+            try await supervisor.launch([.node(node)])
         }
-        if !isResumed { try await workspace.awaitQuorum(without: node, timeout, progress: progress) }
-        let replica = try await change { supervisor in
-            // Another command may have started the node meanwhile.
-            _ = try await supervisor.workspace.checkRejoin(node, wipe: wipe)
-            if overridesFaults { supervisor.takeFromFaults([Child.node(node).name], progress: progress) }
-            return try await supervisor.workspace.beginRejoin(node)
-        }
-        progress("node \(node) has an empty disk, incarnation \(replica.incarnation)")
-        guard try await replace(node, runs: false, progress) else {
-            throw LaunchError.failed("node \(node) has to wait until that fault ends: then the same command continues")
-        }
-        return replica.incarnation
+        _ = try await replace(node, runs: false, progress)
     }
 }

@@ -132,7 +132,8 @@ package actor Supervisor {
         guard !isDown, now.phase != .stopping else { throw LaunchError.notRunning(workspace: workspace.root) }
         // A supervisor that was killed has left the faults of its nodes in their files.
         if now.phase != .running { try workspace.removeNodeFaults() }
-        try workspace.readTopology(exceptFor: now.runningNodes)
+        try workspace.readTopology(isStopped: now.runningNodes.isEmpty)
+        try workspace.requireData()
         let state = try workspace.state()
         let stopped = state.nodes.filter { !now.runningNodes.contains($0.nodeID) }
         // The nodes of a supervisor that was killed a moment ago may still be ending.
@@ -145,7 +146,7 @@ package actor Supervisor {
         children += try workspace.supervisedGateways().map(Child.gateway)
         if try workspace.cards() != nil { children += [.issuer, .cardLink] }
         for node in stopped {
-            if node.rejoin == .needed, let error = workspace.mustRejoin(node) {
+            if workspace.isGivenUp(node), let error = workspace.refusal(of: node) {
                 progress(error.description)
             } else {
                 children.append(.node(node.nodeID))

@@ -3,12 +3,16 @@ import Wire
 
 /// Starts a cluster, and waits for it.
 extension SupervisorClient {
-    /// Starts what does not run, and waits until the cluster can clear payments. A new cluster imports its generated
-    /// participants, with these net debit caps. Returns the time until every shard had a leader.
+    /// Starts what does not run, and waits until the cluster can clear payments. A new cluster is founded, and
+    /// imports its generated participants with these net debit caps. Returns the time until every shard had a leader.
     @discardableResult
     package func up(caps: Population.Caps = .realistic, timeout: Duration = .seconds(30)) async throws -> Duration {
         let began = ContinuousClock.now
         try await startAll()
+        _ = try await workspace.found(timeout: timeout) {
+            let failed = try failedNodes().map { $0.failure("while starting", in: workspace) }
+            if !failed.isEmpty { throw LaunchError.several(failed) }
+        }
         try await awaitLeaders(timeout: timeout)
         let led = ContinuousClock.now
         try await importParticipants(caps: caps, timeout: timeout)
@@ -83,13 +87,14 @@ extension SupervisorClient {
         try workspace.update { $0.isImported = true }
     }
 
+    private func failedNodes() throws -> [ChildStatus] {
+        guard let now = try workspace.supervision() else { throw LaunchError.notRunning(workspace: workspace.root) }
+        return now.children.filter { $0.node != nil && $0.hasFailed }.sorted { $0.node! < $1.node! }
+    }
+
     /// Waits until nothing is missing. If nodes end meanwhile, throws an error with the ends of their logs.
     private func awaitStatus(_ what: String, _ timeout: Duration, missing: (ClusterStatus) -> [String]) async throws {
         let topology = try workspace.topology()
-        func failedNodes() throws -> [ChildStatus] {
-            guard let now = try workspace.supervision() else { throw LaunchError.notRunning(workspace: workspace.root) }
-            return now.children.filter { $0.node != nil && $0.hasFailed }.sorted { $0.node! < $1.node! }
-        }
         var lacks: [String] = []
         try await waitUntil(for: timeout) {
             lacks = missing(try await workspace.survey(topology))

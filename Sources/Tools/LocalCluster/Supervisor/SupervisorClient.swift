@@ -47,12 +47,8 @@ package struct SupervisorClient: Sendable {
     /// Lets paused nodes continue, whatever fault has paused them. Returns the nodes that have a process.
     package func unpause(_ nodes: [NodeID]) async throws -> [NodeID] { try await call(.unpause(nodes)).value }
 
-    /// Gives a stopped node an empty disk, and starts it. The caller then replaces its replicas.
-    package func rejoin(_ node: NodeID, wipe: Bool, timeout: Duration) async throws -> ReplicaID {
-        // If the end of a fault has started this command, other faults may still stop the node.
-        let request = SupervisorRequest.rejoin(node, wipe: wipe, overridesFaults: !Supervisor.isChild, timeout: timeout)
-        return ReplicaID(node: node, incarnation: try await call(request).value)
-    }
+    /// Restarts a node on an empty disk, if its shards have a quorum without it. They refill it by themselves.
+    package func wipe(_ node: NodeID) async throws { try await send(.wipe(node)) }
 
     func reloadCertificates(on node: NodeID) async throws { try await send(.reloadCertificates(node)) }
 
@@ -91,7 +87,7 @@ package struct SupervisorClient: Sendable {
         return active
     }
 
-    /// Ends all faults, or those with these numbers, and returns them. Nodes that start, or come back with an empty
+    /// Ends all faults, or those with these numbers, and returns them. Nodes that start, above all on an empty
     /// disk, need longer: `ClusterStatus.areBack` reports when they are there.
     @discardableResult
     package func heal(_ numbers: [Int] = []) async throws -> [ActiveFault] { try await call(.heal(numbers)).value }

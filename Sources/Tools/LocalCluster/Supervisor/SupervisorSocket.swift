@@ -12,7 +12,7 @@ enum SupervisorRequest: Codable, Sendable {
     case stop(name: String)
     case restart([NodeID])
     case unpause([NodeID])
-    case rejoin(NodeID, wipe: Bool, overridesFaults: Bool, timeout: Duration)
+    case wipe(NodeID)
     case reloadCertificates(NodeID)
     case inject(Fault, duration: Duration?, endsWithCaller: Bool)
     case heal([Int])

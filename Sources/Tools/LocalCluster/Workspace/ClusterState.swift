@@ -3,7 +3,7 @@ import Configuration
 
 /// The content of `DIR/cluster.json`: what must be known about a cluster also while it does not run. Mode 0600.
 package struct ClusterState: Codable, Hashable, Sendable {
-    package static let currentVersion = 2
+    package static let currentVersion = 3
 
     package struct Node: Codable, Hashable, Sendable {
         package var id: UInt32
@@ -12,20 +12,9 @@ package struct ClusterState: Codable, Hashable, Sendable {
         package var address: String
         package var port: UInt16
         package var admin: UInt16
-        /// The number of the node's disk. It grows by one when the node comes back with an empty disk.
-        package var incarnation: UInt32
-        /// Set while the node has to get new replicas on an empty disk; otherwise `nil`.
-        package var rejoin: Rejoin?
-
-        package enum Rejoin: String, Codable, Sendable {
-            /// The node's shards continued without it after `cluster recover`. Its data no longer agrees with theirs,
-            /// so the node must not start.
-            case needed
-            /// `cluster rejoin` has moved the old data away, and has given the node a new incarnation.
-            case begun
-            /// The new data directory is ready, but some shards have not accepted the new replica yet.
-            case formatted
-        }
+        /// `cluster recover` has given up the node's disks up to this one. Their data contradicts that of their shards,
+        /// so the node must not start with one of them.
+        package var lostIncarnation: Incarnation?
 
         /// A node of a new cluster.
         package init(_ node: TopologyNode) {
@@ -35,7 +24,6 @@ package struct ClusterState: Codable, Hashable, Sendable {
             address = node.address
             port = node.port
             admin = node.adminPort
-            incarnation = 1
         }
 
         package var nodeID: NodeID { NodeID(id) }
@@ -43,6 +31,15 @@ package struct ClusterState: Codable, Hashable, Sendable {
         var listeners: [Listener] {
             [Listener(address: address, port: port), Listener(address: "127.0.0.1", port: admin)]
         }
+    }
+
+    /// How far `cluster init` has come. It is kept here, because it must survive the loss of all data directories.
+    package enum Founding: String, Codable, Sendable {
+        /// No node has ever been allowed to vote.
+        case pending
+        /// All nodes have stored the first map, and some may vote. An empty disk is now a lost one.
+        case begun
+        case done
     }
 
     package struct Gateway: Codable, Hashable, Sendable {
@@ -53,6 +50,10 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var version = currentVersion
     package var cluster: String
     package var nodes: [Node]
+    /// Only a workspace that has created its cluster may found it.
+    package var founding = Founding.done
+    /// The shards that `cluster recover` has recovered, until it has restarted their credits too.
+    package var recovering: [ShardID] = []
     /// Whether the nodes accept commands that inject faults.
     package var allowFaults: Bool
     /// The number of participants that were generated for this cluster; 0 if they come from a file.

@@ -12,7 +12,7 @@ extension Workspace {
         try create(new, isForHere: false, ports: PortReservation(), progress: progress)
     }
 
-    /// Writes topology, certificates and data directories. The caller holds the lock of the workspace.
+    /// Writes topology, certificates and node files. The caller holds the lock of the workspace.
     ///
     /// - Parameter isForHere: whether the nodes will run on this machine. Then nothing is created if they could not
     ///   listen on their ports.
@@ -75,6 +75,7 @@ extension Workspace {
         var state = ClusterState(
             cluster: topology.cluster.description, nodes: nodes, allowFaults: new.allowFaults,
             participants: new.population?.participants.count ?? 0)
+        state.founding = .pending
         state.hasBanks = new.banksAuthorise
         state.gateways = PortBlock(base: new.base ?? base, nodes: nodes.count).gateways(new.gateways)
         let gatewayBanks = new.gateways > 0 ? new.gatewayBanks(in: topology) : []
@@ -109,10 +110,9 @@ extension Workspace {
             try FileStore.replace(
                 nodeFile(node.id),
                 with: NodeFile.text(
-                    node.id, allowFaults: new.allowFaults, logLevel: new.logLevel, logFormat: new.logFormat,
+                    node, allowFaults: new.allowFaults, logLevel: new.logLevel, logFormat: new.logFormat,
                     metrics: isForHere ? nil : topology.metricsAddress(of: node)))
-            try DataFormat.write(
-                dataDirectory(node.id), topology, ReplicaID(node: node.id, incarnation: Incarnation(1)))
+            try FileStore.makeDirectory(dataDirectory(node.id), mode: 0o700)
         }
         try FileStore.replace(centralBankRevisionFile, with: "0\n", mode: 0o600)
         // Do this last. It marks the cluster as complete.

@@ -1,8 +1,10 @@
 import ClearingModel
 import Configuration
+import LogStore
 import Text
+import Wire
 
-/// The ports of a cluster that exists already. Its nodes and clients read them from `topology.yaml`.
+/// The addresses and ports of a cluster that exists already. While it is stopped, `topology.yaml` may change them.
 extension Workspace {
     /// Gives the nodes of a stopped cluster new ports, which they use from their next start on. Changes nothing if one
     /// of the ports is in use.
@@ -20,18 +22,71 @@ extension Workspace {
         try update { $0.gateways = block.gateways($0.gateways.count) }
     }
 
-    /// Copies the addresses and ports of the stopped nodes from `topology.yaml` to `cluster.json`. They differ after
-    /// `changePorts`, or if the user has changed the file. Also writes them for Prometheus (`file_sd_configs`).
-    func readTopology(exceptFor running: [NodeID]) throws(LaunchError) {
+    /// Copies the addresses and ports of a stopped cluster from `topology.yaml` to `cluster.json`, `node.yaml` and the
+    /// maps. They differ after `changePorts`, or if the user has changed the file. Also writes them for Prometheus
+    /// (`file_sd_configs`).
+    func readTopology(isStopped: Bool) throws(LaunchError) {
+        if !FileStore.exists(topologyFile), let map = try storedMaps().first?.map {
+            try FileStore.replace(topologyFile, with: TopologyFile.text(map.topology))
+        }
         let topology = try topology()
+        try requireUnchanged(topology)
         // The workspace may have moved since the cluster was created.
         KnownClusters.add(self, topology.cluster)
+        guard isStopped else { return try writeTargets(of: topology) }
+        try readdressMaps(topology)
+        for node in topology.nodes {
+            guard let old = FileStore.read(nodeFile(node.id)) else { continue }
+            let new = NodeFile.readdress(old, to: node)
+            if new != old { try FileStore.replace(nodeFile(node.id), with: new) }
+        }
         try update { state in
-            for node in topology.nodes where !running.contains(node.id) {
+            for node in topology.nodes {
                 state.update(node.id) { ($0.address, $0.port, $0.admin) = (node.address, node.port, node.adminPort) }
             }
         }
         try writeTargets(of: topology)
+    }
+
+    /// Throws an error if `topology.yaml` has changed a key that must never change.
+    package func requireUnchanged(_ topology: ClusterTopology) throws(LaunchError) {
+        guard let stored = try storedMaps().first?.map.topology else { return }
+        let fixed = TopologyDigest.Key.routing + [.retainedDays]
+        let keys =
+            topology.cluster == stored.cluster
+            ? TopologyDigest(topology).difference(from: TopologyDigest(stored), in: fixed) : "'cluster'"
+        guard let keys else { return }
+        throw .configuration(
+            "\(topologyFile) has changed \(keys), which must never change: undo that, or remove the file. Then "
+                + "'suanpan cluster up\(flag)' writes it again from the nodes' map")
+    }
+
+    /// The readable maps of this cluster in the data directories, the newest first.
+    private func storedMaps() throws(LaunchError) -> [(path: String, map: ClusterMap)] {
+        let state = try state()
+        return state.nodes.compactMap { node -> (path: String, map: ClusterMap)? in
+            let path = "\(dataDirectory(node.nodeID))/\(FileName.map)"
+            return (try? FileStore.bytes(path)).flatMap { $0.withUnsafeBytes { MapFile($0) } }.map { (path, $0.map) }
+        }.filter { $0.map.topology.cluster.description == state.cluster }.sorted { $0.map.number > $1.map.number }
+    }
+
+    /// Nodes with new addresses would not find each other, and so could not agree on a new map. It goes into their files.
+    private func readdressMaps(_ topology: ClusterTopology) throws(LaunchError) {
+        let stored = try storedMaps()
+        guard let newest = stored.first?.map else { return }
+        var map = newest
+        map.topology.nodes = map.topology.nodes.map { topology.node($0.id) ?? $0 }
+        map.topology.distances = topology.distances
+        // If this was interrupted, the nodes with the new map dial the others, and pass it on.
+        guard map != newest else { return }
+        guard try state().founding == .done else {
+            throw .configuration(
+                "the founding of the cluster was interrupted: start it once with its old addresses, or remove it with "
+                    + "'suanpan cluster purge\(flag)'")
+        }
+        // The directory's log may hold a few maps that no file has yet.
+        map.number += 100
+        for (path, _) in stored { try FileStore.replace(path, with: MapFile(map).encoded, mode: 0o600) }
     }
 
     func writeTargets(of topology: ClusterTopology) throws(LaunchError) {

@@ -18,12 +18,16 @@ extension Workspace {
         return await NodeStatus.fetch(try state().nodes.filter { now?[$0.nodeID]?.isAwake ?? false })
     }
 
-    /// Like `survey`. Also inspects the disks of stopped nodes, and the certificates of nodes that are not in sync.
+    /// Like `survey`. Also inspects the disks and certificates of nodes that are not in sync.
     package func status(_ topology: ClusterTopology? = nil) async throws -> ClusterStatus {
         let known = try state()
         var status = try await survey(topology)
-        for (index, node) in known.nodes.enumerated() where status.nodes[index].state == .stopped {
-            status.nodes[index].disk = diskProblem(of: node)
+        for (index, node) in known.nodes.enumerated() where status.nodes[index].state != .running {
+            // A node on an empty disk serves no status, however long it waits.
+            if status.nodes[index].state == .unresponsive, !hasData(node.nodeID) {
+                status.nodes[index].state = .starting
+            }
+            status.nodes[index].disk = diskProblem(of: node, isStopped: status.nodes[index].state == .stopped)
         }
         for (index, node) in known.nodes.enumerated() where !status.isInSync(status.nodes[index]) {
             status.nodes[index].certificate = certificates.refusal(of: node.nodeID)
@@ -44,31 +48,5 @@ extension Workspace {
             return behind.isEmpty
         }
         return behind.isEmpty ? nil : ShardList(behind).named
-    }
-
-    /// Why a node cannot start with what is on its disk, and the command that brings it back. `nil` = it can start.
-    private func diskProblem(of node: ClusterState.Node) -> NodeStatus.NotVoting? {
-        if node.rejoin == nil, hasIdentity(node.nodeID) { return nil }
-        let isReturning = isReturning(node)
-        let why =
-            if isReturning {
-                "it has not rejoined its shards yet"
-            } else if node.rejoin == .needed {
-                "it was given up when its shards were recovered"
-            } else {
-                "its disk was lost"
-            }
-        let wipe = isReturning || !hasData(node.nodeID) ? "" : " --wipe"
-        return NodeStatus.NotVoting(why, do: "suanpan cluster rejoin \(node.id)\(wipe)")
-    }
-
-    /// Whether `cluster rejoin` was interrupted after it had given up the old data. The same command continues.
-    func isReturning(_ node: ClusterState.Node) -> Bool {
-        node.rejoin == .begun || node.rejoin == .formatted && hasIdentity(node.nodeID)
-    }
-
-    /// The error for a node that cannot start with what is on its disk. `nil` = it can start.
-    func mustRejoin(_ node: ClusterState.Node) -> LaunchError? {
-        diskProblem(of: node).map { LaunchError.mustRejoin(node.nodeID, why: $0.why, command: $0.advice + flag) }
     }
 }

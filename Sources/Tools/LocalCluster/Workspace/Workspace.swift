@@ -23,13 +23,12 @@ package struct Workspace: Hashable, Sendable {
     package func nodeDirectory(_ node: NodeID) -> String { "\(root)/node-\(node)" }
     package func nodeFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/node.yaml" }
     package func dataDirectory(_ node: NodeID) -> String { "\(nodeDirectory(node))/data" }
-    func hasData(_ node: NodeID) -> Bool { !(FileStore.names(dataDirectory(node)) ?? []).isEmpty }
     /// Whether the node has begun its log, the segments of docs/reference/log.md.
     func hasLog(_ node: NodeID) -> Bool {
         (FileStore.names(dataDirectory(node)) ?? []).contains { $0.hasPrefix("segment-") }
     }
-    /// Whether the node can start with its data. The file `identity` says to which node a data directory belongs.
-    func hasIdentity(_ node: NodeID) -> Bool { FileStore.exists("\(dataDirectory(node))/identity") }
+    /// Whether the node has an identity or a log. A node on an empty disk has only its lock, and perhaps a map.
+    func hasData(_ node: NodeID) -> Bool { FileStore.exists("\(dataDirectory(node))/identity") || hasLog(node) }
     package func logFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/node.log" }
     var logDirectory: String { "\(root)/logs" }
     /// The log of a process that is no node.
