@@ -43,7 +43,7 @@ package struct ResourceInspection: Hashable, Sendable {
 
 // Functions for checks from outside the engine. They change nothing.
 extension Engine {
-    /// Number of groups on this node. During recovery the groups appear one after the other.
+    /// Number of groups on this node. Groups appear during recovery, and come and go when replicas move.
     package var inspectedGroups: Int { groups.all.count }
 
     /// 64 bits that change when the group changes. `position` is the group's position in shard order. O(1), so fast
@@ -72,6 +72,9 @@ extension Engine {
 
     /// The term of an entry in a replica's log; `nil` if the entry is not in the log.
     package func term(of shard: ShardID, at index: LogIndex) -> Term? { groups[shard]?.raft.termInPlace(at: index) }
+
+    /// The entry that opened a shard's oldest kept day; `nil` if the replica keeps no day.
+    package func firstKeptEntry(of shard: ShardID) -> LogIndex? { groups[shard].flatMap { dayOpenings(of: $0).min() } }
 
     /// Calls `body` for every other shard, with the state of the credit streams to and from that shard. O(shards).
     package func forEachStream(of shard: ShardID, _ body: (ShardID, StreamInspection) -> Void) {

@@ -6,7 +6,7 @@ import Simulation
 /// Translates the faults of a scenario.
 extension SimScenario {
     func planned(_ step: Scenario.Step) throws(ConfigurationError) -> PlannedFault {
-        let (kind, aim) = try translated(step.fault)
+        let (kind, aim) = try translated(step)
         let lasts = UInt64(step.seconds * 1e6)
         switch step.begins {
         case .at(let seconds):
@@ -17,7 +17,8 @@ extension SimScenario {
         }
     }
 
-    private func translated(_ fault: Fault) throws(ConfigurationError) -> (FaultKind, FaultAim) {
+    private func translated(_ step: Scenario.Step) throws(ConfigurationError) -> (FaultKind, FaultAim) {
+        let fault = step.fault
         switch fault {
         case .kill(let target): return (.kill, try aim(target))
         case .pause(let target): return (.pause, try aim(target))
@@ -43,7 +44,17 @@ extension SimScenario {
             case .between, .clients: return (aim.isOneWay ? .oneWay : .pair, aim)
             case .ring: return (.ring, aim)
             }
-        case .bank, .centralBank, .gateway, .day, .addNode, .decommission, .rebalance:
+        case .addNode(let cities, let rebalance):
+            // The nodes get their numbers in the order of the steps.
+            var earlier = scenario
+            earlier.steps.removeAll { $0.number >= step.number }
+            let first = cluster.nodes + earlier.addedCities.count + 1
+            var aim = FaultAim(.these(cities.indices.map { NodeID(UInt32(first + $0)) }))
+            aim.rebalances = rebalance
+            return (.addNode, aim)
+        case .decommission(let target): return (.decommission, try aim(target))
+        case .rebalance: return (.rebalance, try aim(.all))
+        case .bank, .centralBank, .gateway, .day:
             throw ConfigurationError(
                 file: file, problem: "a scenario cannot aim the fault '\(fault.kind.rawValue)' in the simulator",
                 remedy: "leave it out. Without --scenario, simulated banks and the central bank fail at random")
@@ -69,7 +80,7 @@ extension SimScenario {
 
     /// The world finds leaders when the fault begins. All other targets are known now.
     private func nodes(_ target: Target) throws(ConfigurationError) -> FaultAim.Nodes {
-        let all = (1...UInt32(cluster.nodes)).map { NodeID($0) }
+        let all = (1...UInt32(cluster.nodes + world.spares)).map { NodeID($0) }
         var nodes: [NodeID] = []
         switch target {
         case .busiest: return .busiest
@@ -77,7 +88,7 @@ extension SimScenario {
         case .all: nodes = all
         case .node(let node): nodes = [node]
         case .list(let list): nodes = list
-        case .site(let name): nodes = cluster.nodes(at: name)
+        case .site(let name): nodes = cluster.nodes(at: name, adding: scenario.addedCities)
         }
         guard !nodes.isEmpty, Set(nodes).isSubset(of: all) else {
             throw ConfigurationError(

@@ -11,6 +11,7 @@ struct SimScenario {
     private static let mostShards = 16
 
     let file: String
+    let scenario: Scenario
     let cluster: Scenario.Cluster
     /// The cluster and its faults. Only the seed is still to be chosen.
     private(set) var world = WorldParameters(seed: 1)
@@ -20,7 +21,7 @@ struct SimScenario {
     init(path: String) throws(ConfigurationError) {
         let whole = try ScenarioFile.read(Self.text(of: path), file: path)
         let leftOut = whole.steps.filter(\.fault.kind.needsGateways).map(\.number)
-        let scenario = whole.selecting(only: nil, without: Set(leftOut))
+        scenario = whole.selecting(only: nil, without: Set(leftOut))
         file = path
         // Without a cluster of its own, the scenario is for any cluster.
         cluster = scenario.cluster ?? Scenario.Cluster()
@@ -42,8 +43,11 @@ struct SimScenario {
         world.faultKinds = FaultKind.allCases.filter { kind in faults.contains { $0.kind == kind } }
         world.isBeyondBudget = scenario.mayStop
         world.mayLoseNodes = false
-        // Nodes may need ten seconds to catch up. They restart one after the other.
-        let pauses = scenario.steps.map { $0.fault.kind == .restart ? 5 * cluster.nodes : 10 }
+        // Nodes may need ten seconds to catch up. They restart one after the other, and replicas move so.
+        let pauses = scenario.steps.map { [cluster] step in
+            step.fault.kind.part == .map
+                ? 10 + 3 * cluster.shards : step.fault.kind == .restart ? 5 * cluster.nodes : 10
+        }
         world.seconds = Int(scenario.plannedEnd) + pauses.reduce(10, +)
     }
 
@@ -58,8 +62,9 @@ struct SimScenario {
     }
 
     private mutating func setCluster(isGiven: Bool) throws(ConfigurationError) {
-        let shape = "\(cluster.nodes) nodes, \(cluster.shards) shards and \(cluster.replicas) replicas"
-        guard cluster.nodes <= Self.mostNodes, cluster.shards <= Self.mostShards else {
+        let added = scenario.addedCities
+        let shape = "\(cluster.nodes + added.count) nodes, \(cluster.shards) shards and \(cluster.replicas) replicas"
+        guard cluster.nodes + added.count <= Self.mostNodes, cluster.shards <= Self.mostShards else {
             throw ConfigurationError(
                 file: file, problem: "a cluster with \(shape) is too large for the simulator",
                 remedy: "give 'cluster' at most \(Self.mostNodes) nodes and \(Self.mostShards) shards")
@@ -68,7 +73,8 @@ struct SimScenario {
         world.nodes = cluster.nodes
         world.shards = cluster.shards
         world.replicas = cluster.replicas
-        world.sites = cluster.places
+        world.spares = added.count
+        world.sites = cluster.places + added.map { (city: $0, dataCentre: $0) }
         // So that every shard has some.
         world.participants = max(world.participants, 5 * cluster.shards)
     }

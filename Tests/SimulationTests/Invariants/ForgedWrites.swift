@@ -85,6 +85,7 @@ final class TamperedEngine: EngineView {
     var resources: (inout ResourceInspection) -> Void = { _ in }
     var forgetsIDs = false
     var members: Membership?
+    var changeMap: (inout ClusterMap) -> Void = { _ in }
     /// Another one at every look.
     private var stamp: UInt64
 
@@ -93,7 +94,15 @@ final class TamperedEngine: EngineView {
         self.stamp = stamp
     }
 
+    var map: ClusterMap {
+        var map = real.map
+        changeMap(&map)
+        return map
+    }
+
+    var mapNumber: UInt64 { map.number }
     var inspectedGroups: Int { real.inspectedGroups }
+    func firstKeptEntry(of shard: ShardID) -> LogIndex? { real.firstKeptEntry(of: shard) }
 
     func inspectionStamp(_ place: Int) -> UInt64 {
         stamp += 1

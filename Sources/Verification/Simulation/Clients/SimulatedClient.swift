@@ -116,6 +116,11 @@ final class SimulatedClient {
         switch action {
         case .connect(let connection):
             let index = Int(connection.rawValue)
+            // A newer map may have more nodes.
+            while wires.count < core.connectionCount {
+                wires.append(nil)
+                attempts.append(0)
+            }
             attempts[index] += 1
             let node = Int(core.node(of: connection).id.rawValue) - 1
             let place = world.machines.count + number
@@ -147,8 +152,9 @@ final class SimulatedClient {
         let node = Int(core.node(of: id).id.rawValue) - 1
         let machine = world.machines[node]
         let place = world.machines.count + number
-        if let engine = machine.engine, !world.network.isPartitioned(place, node), world.now >= machine.pausedUntil {
-            let far = engine.opened(authority: authority, dialled: nil, now: world.monotonic(machine))
+        if !world.network.isPartitioned(place, node), world.now >= machine.pausedUntil,
+            let far = machine.accept(authority, at: world.now)
+        {
             wires[index] = world.addWire(.node(node, far), .client(number, connection: connection))
             core.connectionUp(id, now: monotonic(world), &out)
             world.scheduleIteration(machine)

@@ -2,8 +2,7 @@ import ClearingModel
 import Client
 import Wire
 
-/// Simulates the operators. They fill the directory, change it while it is in use, take wiped nodes back into their
-/// groups and move leaderships.
+/// Simulates the operators. They fill the directory, change it while it is in use, and move leaderships.
 struct SimulatedOperator {
     private let parameters: WorldParameters
     var random: SeededRandom
@@ -13,10 +12,6 @@ struct SimulatedOperator {
     /// The request that waits for its reply, and its number of changes.
     var changesUnderWay: (token: UInt64, count: Int)?
     var nextToken: UInt64 = 1
-    /// Requests to take a replica into a group, by token.
-    var replacements: [UInt64: (replica: ReplicaID, shard: ShardID)] = [:]
-    /// For each replica, the groups whose leader has confirmed that it is a voter.
-    var takenIn: [ReplicaID: Set<ShardID>] = [:]
     var isChanging = false
     /// The participant that the operators have declared in default.
     private var defaulter: ParticipantID?
@@ -202,7 +197,7 @@ extension World {
         if simulatedOperator.isChanging, parameters.restartsCredits, simulatedOperator.random.oneIn(10) || windowWaits {
             orderRestartOfCredits()
         }
-        for machine in machines where machine.rejoining { takeIn(machine) }
+        continueEdits()
         // The operator knows the true date. So this helps after an outage of days, and not if the clocks are wrong.
         for shard in machines.flatMap({ $0.engine?.shardsAwaitingDate ?? [] }) {
             order(OperateRequest(.confirmDate(shard: shard, today: day)))
@@ -228,31 +223,9 @@ extension World {
         order(OperateRequest(.restartCredits(source: source, destination: destination)))
     }
 
-    private func takeIn(_ machine: Machine) {
-        guard simulatedOperator.replacements.isEmpty else { return }
-        let known = simulatedOperator.takenIn[machine.replica] ?? []
-        let missing = topology.placements.filter { $0.nodes.contains(machine.node) && !known.contains($0.shard) }
-        if missing.isEmpty {
-            machine.rejoining = false
-            machine.isDamaged = false
-            trace.add(.notice, at: now, node: machine.position, 0, "taken in again")
-            return
-        }
-        for placement in missing {
-            let request = OperateRequest(.replaceReplica(shard: placement.shard, with: machine.replica))
-            let token = order(request)
-            simulatedOperator.replacements[token] = (machine.replica, placement.shard)
-        }
-    }
-
     func operatorCallEnded(_ call: CallCompletion) {
         if call.token == cutOffs.token { return cutOffs.observed(windowReply(call.result)) }
-        if let order = simulatedOperator.replacements.removeValue(forKey: call.token) {
-            if call.result.reply(as: OperateReply.self)?.result == .done {
-                simulatedOperator.takenIn[order.replica, default: []].insert(order.shard)
-            }
-            return
-        }
+        if call.token == mapEditor.token { return editorCallEnded(call.result) }
         guard let (token, count) = simulatedOperator.changesUnderWay, token == call.token else { return }
         // Changes without an acknowledgement are sent again. Each change contains the new state of a participant, so it
         // is idempotent.

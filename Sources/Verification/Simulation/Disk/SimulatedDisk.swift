@@ -41,8 +41,9 @@ final class SimulatedDisk: DiskView {
         harmedCheckpoints.contains { files[$0] != nil } || unreadable.contains { files[$0.file] != nil }
     }
 
+    /// Erases all but the map.
     func erase() {
-        files = [:]
+        for name in names where name != .map { files[name] = nil }
         unsyncedNames = []
         unreadable = []
         harmedCheckpoints = []
@@ -52,6 +53,14 @@ final class SimulatedDisk: DiskView {
     func eraseLog() {
         for name in names where name.isSegment || name == .identity { files[name] = nil }
         unsyncedNames = []
+    }
+
+    /// Makes a durable file.
+    func put(_ bytes: [UInt8], as name: FileName) {
+        let file = SimulatedFile()
+        bytes.withUnsafeBytes { file.write($0, at: 0) }
+        file.sync()
+        files[name] = file
     }
 
     func eraseRuns() { for case .run(let name) in names { files[.run(name)] = nil } }
@@ -179,7 +188,7 @@ final class SimulatedDisk: DiskView {
             switch name {
             case .segment: files[name]!.settled.count > Self.tailWrites
             // These files get their names only when they are durable, so they have no torn tail.
-            case .checkpoint, .identity: !files[name]!.settled.isEmpty
+            case .checkpoint, .identity, .map: !files[name]!.settled.isEmpty
             default: false
             }
         }

@@ -13,11 +13,12 @@ extension Checker {
         let fault = track.log.wrote(segment: number, offset: offset, slabs.map(\.bytes)) { record, payload in
             switch record.kind {
             case .entry, .repair:
+                track.give(record.index, of: record.shard)
                 if let found = take(record, payload, track.replica), details == nil { details = found }
             case .truncation:
                 let last = track.engine == nil ? nil : track.last[record.shard.position]
                 report(LeaderAppendOnly.self, leaderAppendOnly.truncated(track.replica, record, now: last))
-            case .hardState, .logStart: break
+            case .hardState, .logStart: report(ElectionSafety.self, electionSafety.wrote(record, track))
             }
         }
         report(LogMatching.self, details)
@@ -66,7 +67,7 @@ extension Checker {
     }
 
     /// The track of this replica, even if its disk was emptied since then. `nil` if the replica never ran.
-    private func track(_ replica: ReplicaID) -> NodeTrack? {
+    func track(_ replica: ReplicaID) -> NodeTrack? {
         if let track = track(replica.node), track.replica == replica { return track }
         return former.last { $0.replica == replica }
     }

@@ -1,6 +1,7 @@
 import ClearingModel
 import Ledger
 import Raft
+import Wire
 
 // Checks that run after each iteration of a node.
 extension Checker {
@@ -9,11 +10,22 @@ extension Checker {
     /// The cost depends on what has changed. For an unchanged group only a stamp is compared.
     package func turned(_ node: NodeID, engine: any EngineView) {
         guard violation == nil, let track = track(node), track.engine != nil else { return }
-        for place in 0..<engine.inspectedGroups {
+        if engine.mapNumber != track.mapNumber { follow(engine.map, track) }
+        if engine.inspectedGroups != track.places.count { track.regroup(engine) }
+        for place in track.places.indices {
             let stamp = engine.inspectionStamp(place)
             if track.stamps[place] == stamp { continue }
             track.stamps[place] = stamp
             let now = engine.inspectGroup(place)
+            if now.shard != track.places[place] {
+                track.regroup(engine)
+                return turned(node, engine: engine)
+            }
+            // A replica may be removed and wake again between two iterations.
+            if now.raft.fence.contains(.noState), track.last[now.shard.position]?.raft.fence.contains(.noState) == false
+            {
+                track.sleep(now.shard)
+            }
             let before = track.last[now.shard.position]
             if let before, before == now { continue }
             look(GroupIteration(track: track, engine: engine, now: now, before: before))
@@ -25,7 +37,9 @@ extension Checker {
     private func look(_ iteration: GroupIteration) {
         let (track, now, before, shard) = (iteration.track, iteration.now, iteration.before, iteration.shard.position)
         report(IndexOrder.self, indexOrder.turned(iteration))
-        report(RecoveryHasCause.self, recoveryHasCause.turned(iteration, isNew: track.isNew(iteration)))
+        if before == nil { report(ElectionSafety.self, electionSafety.woke(iteration)) }
+        let (isNew, votes) = (track.isNew(iteration), members[shard].isVoter(track.replica))
+        report(RecoveryHasCause.self, recoveryHasCause.turned(iteration, isNew: isNew, votes: votes))
         if track.wasDamaged, !now.raft.fence.isEmpty { track.isDamaged = true }
         if let before {
             report(NothingGoesBack.self, nothingGoesBack.turned(iteration, before: before))
@@ -74,6 +88,7 @@ extension Checker {
             before?.term == raft.term, before?.role == .leader, iteration.term(at: raft.membershipIndex) == raft.term
         {
             report(MembershipSteps.self, membershipSteps.proposed(iteration, before: known))
+            checkMove(iteration, before: known.membership)
         }
         iteration.track.memberships[shard] = (raft.membershipIndex, iteration.membership)
     }
@@ -102,6 +117,11 @@ extension Checker {
                 report(LedgerModel.self, replay.problem)
                 if !shard.isDirectory { checkRecords(of: shard, from: ordinal) }
                 if !shard.isDirectory { checkTime(of: entry.payload, shard, term) }
+            }
+            if entry.kind == EntryKind.configuration.rawValue,
+                let membership = try? Membership(decoding: Slab(copying: entry.payload))
+            {
+                members[shard.position] = membership
             }
             references[shard.position].append(
                 ReferenceLog.Entry(

@@ -121,7 +121,8 @@ extension Checker {
         let end = known.outcome == .reserved ? replay.decision(of: id, in: known.shard) : nil
         var isKnown = false
         for track in running {
-            guard let engine = track.engine, let group = track.last[known.shard.position], group.applied >= known.index
+            guard let engine = track.engine, let group = track.last[known.shard.position], group.applied >= known.index,
+                engine.applied(in: known.shard) ?? .zero >= known.index
             else { continue }
             isKnown = true
             // If ids share fingerprints, the index may have found another id.

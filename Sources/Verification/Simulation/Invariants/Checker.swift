@@ -1,5 +1,6 @@
 import Audit
 import ClearingModel
+import Raft
 
 /// Checks every invariant of the simulated world. It checks changes after each iteration, and everything in intervals
 /// and at the end.
@@ -31,8 +32,12 @@ package final class Checker {
     var reports: ReportTable
     /// One element for each node.
     var tracks: [NodeTrack?]
-    /// The tracks of replicas whose disks were emptied, with their last state.
+    /// The tracks of replicas whose disks were taken away, with their last state.
     var former: [NodeTrack] = []
+    /// The newest map that any node has used.
+    var map: ClusterMap
+    /// For each shard, the newest committed membership.
+    var members: [Membership]
     var intervals = 0
     var isOver = false
 
@@ -78,6 +83,8 @@ package final class Checker {
     var blocksHold = BlocksHold()
     var equalRuns = EqualRuns()
     var runsComplete = RunsComplete()
+    var keptEntries = KeptEntries()
+    var mapConverges = MapConverges()
 
     /// - Parameters:
     ///   - fingerprintMask: the same as in the cluster's `LedgerOptions`.
@@ -96,6 +103,10 @@ package final class Checker {
         references = Array(repeating: ReferenceLog(), count: count)
         reports = ReportTable(shards: topology.shardCount)
         tracks = Array(repeating: nil, count: Int(topology.nodes.map(\.id.rawValue).max() ?? 0) + 1)
+        map = ClusterMap(topology, founding: 0)
+        members = topology.placements.map { placement in
+            Membership(voters: placement.nodes.map { ReplicaID(node: $0, incarnation: .first) })
+        }
         electionSafety = ElectionSafety(shards: count)
         equalStates = EqualStates(shards: count)
         creditStreamOrder = CreditStreamOrder(shards: count)
@@ -111,7 +122,7 @@ package final class Checker {
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
-            blocksHold, equalRuns, runsComplete,
+            blocksHold, equalRuns, runsComplete, keptEntries, mapConverges,
         ]
         return Coverage(rows: (invariants + products.all).map { $0.coverage })
     }
@@ -135,15 +146,33 @@ package final class Checker {
 
     /// An engine was created and will now recover. After its disk was wiped, a node has a higher incarnation.
     package func started(_ replica: ReplicaID, engine: any EngineView, disk: any DiskView) {
-        let known = track(replica.node)
-        let track = known?.replica == replica ? known! : NodeTrack(replica, disk: disk, topology: topology)
-        if let known, known !== track { former.append(known) }
+        if track(replica.node)?.replica != replica { changedDisk(of: replica.node, to: replica) }
+        let track = track(replica.node) ?? NodeTrack(replica, disk: disk, topology: topology)
         tracks[Int(replica.node.rawValue)] = track
         track.begin(engine)
+        follow(engine.map, track)
+    }
+
+    /// A node uses this map from now on.
+    func follow(_ map: ClusterMap, _ track: NodeTrack) {
+        report(MapConverges.self, mapConverges.uses(map, track))
+        track.mapNumber = map.number
+        if map.number >= self.map.number { self.map = map }
+    }
+
+    /// A node that does not run gets another disk: that of a replica that has run before, or an empty one.
+    func changedDisk(of node: NodeID, to replica: ReplicaID?) {
+        let position = Int(node.rawValue)
+        while tracks.count <= position { tracks.append(nil) }
+        if let known = tracks[position] { former.append(known) }
+        tracks[position] = former.firstIndex { $0.replica == replica }.map { former.remove(at: $0) }
     }
 
     /// All machines have slept, while their clocks went on.
-    func slept(microseconds: UInt64) { timeoutsRun.slept += Double(microseconds) / 1e6 }
+    func slept(microseconds: UInt64) {
+        timeoutsRun.slept += Double(microseconds) / 1e6
+        for case let track? in tracks { track.heardAt = [:] }
+    }
 
     /// The process crashed or was killed. The operating system still has everything that it wrote.
     package func stopped(_ node: NodeID) { track(node)?.engine = nil }

@@ -7,11 +7,15 @@ import Wire
 
 /// What the checker reads from a node's process. Usually that is an engine; tests have their own.
 package protocol EngineView: AnyObject {
+    var map: ClusterMap { get }
+    /// That of `map`, without a copy of it.
+    var mapNumber: UInt64 { get }
     var inspectedGroups: Int { get }
     func inspectionStamp(_ place: Int) -> UInt64
     func inspectGroup(_ place: Int) -> GroupInspection
     func membership(of shard: ShardID) -> Membership
     func term(of shard: ShardID, at index: LogIndex) -> Term?
+    func firstKeptEntry(of shard: ShardID) -> LogIndex?
     func forEachStream(of shard: ShardID, _ body: (ShardID, StreamInspection) -> Void)
     func encodedState(of shard: ShardID) -> Slab?
     func stateHash(of shard: ShardID) -> UInt64?
@@ -25,7 +29,9 @@ package protocol EngineView: AnyObject {
     func inspectResources() -> ResourceInspection
 }
 
-extension Engine: EngineView {}
+extension Engine: EngineView {
+    package var mapNumber: UInt64 { map.number }
+}
 
 extension EngineView {
     /// The newest entry that the group has applied. This may be more than after its last iteration, because a finished

@@ -11,8 +11,19 @@ final class NodeTrack {
     let log: LogFollower
     /// `nil` while no process runs.
     var engine: (any EngineView)?
-    /// For each group on the node, its stamp after the last iteration.
-    var stamps: [UInt64]
+    /// The shards of the node's groups, and their stamps after the last iteration. Groups come and go.
+    private(set) var places: [ShardID] = []
+    var stamps: [UInt64] = []
+    /// For each shard, the replica as it was when this process last removed it.
+    private(set) var asleep: [RaftInspection?]
+    /// For each shard, whether any process on this disk has removed it.
+    private(set) var wasRemoved: [Bool]
+    /// For each shard and index, whether an entry was ever written to this disk.
+    private var given: [[Bool]]
+    /// The number of the map that the node has used last.
+    var mapNumber: UInt64 = 0
+    /// When bytes of each peer last reached this process.
+    var heardAt: [ReplicaID: MonotonicTime] = [:]
     /// For each shard, the group after the last iteration of this process; `nil` before its first iteration.
     var last: [GroupInspection?]
     /// For each shard, the membership in force after the last iteration of this process, and its index.
@@ -45,7 +56,9 @@ final class NodeTrack {
         files = DiskFiles(disk)
         log = LogFollower(replica: replica, cluster: topology.cluster, shardCount: topology.shardCount)
         let count = topology.placements.count
-        stamps = Array(repeating: 0, count: count)
+        asleep = Array(repeating: nil, count: count)
+        wasRemoved = Array(repeating: false, count: count)
+        given = Array(repeating: [], count: count)
         last = Array(repeating: nil, count: count)
         memberships = Array(repeating: nil, count: count)
         durableVotes = Array(repeating: DurableVote(), count: count)
@@ -61,14 +74,43 @@ final class NodeTrack {
     func begin(_ engine: any EngineView) {
         self.engine = engine
         votes = durableVotes
+        (places, stamps, heardAt) = ([], [], [:])
         for shard in last.indices {
-            stamps[shard] = 0
-            last[shard] = nil
-            memberships[shard] = nil
-            closedWindows[shard] = .zero
-            for other in streams[shard].indices { streams[shard][other] = StreamInspection() }
+            asleep[shard] = nil
+            forgetGroup(shard)
         }
         log.forgetScan()
+    }
+
+    /// The process has other groups than after its last iteration.
+    func regroup(_ engine: any EngineView) {
+        let shards = (0..<engine.inspectedGroups).map { engine.inspectGroup($0).shard }
+        for shard in places where !shards.contains(shard) { sleep(shard) }
+        places = shards
+        stamps = Array(repeating: 0, count: shards.count)
+    }
+
+    /// A replica was removed, and has no state any more.
+    func sleep(_ shard: ShardID) {
+        if let group = last[shard.position] { asleep[shard.position] = group.raft }
+        wasRemoved[shard.position] = true
+        forgetGroup(shard.position)
+    }
+
+    private func forgetGroup(_ shard: Int) {
+        last[shard] = nil
+        memberships[shard] = nil
+        closedWindows[shard] = .zero
+        for other in streams[shard].indices { streams[shard][other] = StreamInspection() }
+    }
+
+    func give(_ index: LogIndex, of shard: ShardID) {
+        while given[shard.position].count <= index.rawValue { given[shard.position].append(false) }
+        given[shard.position][Int(index.rawValue)] = true
+    }
+
+    func wasGiven(_ index: LogIndex, of shard: ShardID) -> Bool {
+        index.rawValue < given[shard.position].count && given[shard.position][Int(index.rawValue)]
     }
 
     /// Whether a replica has been recovering since it started on its empty disk. A process that ends before its disk

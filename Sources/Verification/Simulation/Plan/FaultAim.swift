@@ -36,6 +36,8 @@ package struct FaultAim: Sendable, CustomStringConvertible {
     package var isOneWay = false
     /// By how much a clock is ahead, a message is late, or a sync takes longer.
     package var microseconds: Int64 = 0
+    /// Whether replicas move to the nodes that are added.
+    package var rebalances = true
 
     package init(_ nodes: Nodes, peers: Peers? = nil, isOneWay: Bool = false, microseconds: Int64 = 0) {
         self.nodes = nodes

@@ -17,6 +17,10 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case slowReader
     case clocksBack, clocksWrongAtStart
     case slowReads, runDamage
+    case addNode, decommission, rebalance, cancel, death, unmount, comeBack
+
+    /// Only worlds with spare machines draw these.
+    static let growth: [FaultKind] = [.addNode, .decommission, .rebalance, .cancel, .death, .unmount, .comeBack]
 }
 
 /// One planned fault. All its random values are drawn here, so that a run without this fault is otherwise the same.
@@ -62,17 +66,23 @@ extension WorldParameters {
     /// The faults of this world: those of its scenario, or else faults drawn from its seed, in order of time.
     func plan() -> [PlannedFault] {
         if let scenario { return scenario }
-        var random = SeededRandom(seed: seed ^ 0xFA17_5C4E_D01E_0002)
-        guard !faultKinds.isEmpty else { return [] }
-        var plan = (0..<faults).map { _ in
-            PlannedFault(
-                number: 0, kind: random.pick(faultKinds), at: random.below(UInt64(seconds) * 1_000_000),
-                // Between 10 milliseconds and 6 seconds.
-                lasts: random.pick([20_000, 200_000, 1_000_000, 3_000_000, 10_000_000]) / 2 + random.below(1_000_000),
-                node: Int(random.below(UInt64(nodes))), seed: random.next())
-        }
+        let usual = faultKinds.filter { !FaultKind.growth.contains($0) }
+        var plan = draw(faults, of: usual, seed: seed ^ 0xFA17_5C4E_D01E_0002)
+        plan += draw(growthFaults, of: faultKinds.filter(FaultKind.growth.contains), seed: seed ^ 0x6207_FA17)
         plan.sort { ($0.at, $0.seed) < ($1.at, $1.seed) }
         for index in plan.indices { plan[index].number = index }
         return plan
+    }
+
+    private func draw(_ count: Int, of kinds: [FaultKind], seed: UInt64) -> [PlannedFault] {
+        var random = SeededRandom(seed: seed)
+        guard !kinds.isEmpty else { return [] }
+        return (0..<count).map { _ in
+            PlannedFault(
+                number: 0, kind: random.pick(kinds), at: random.below(UInt64(seconds) * 1_000_000),
+                // Between 10 milliseconds and 6 seconds.
+                lasts: random.pick([20_000, 200_000, 1_000_000, 3_000_000, 10_000_000]) / 2 + random.below(1_000_000),
+                node: Int(random.below(UInt64(machines))), seed: random.next())
+        }
     }
 }

@@ -6,6 +6,8 @@ import LogStore
 package struct WorldParameters: Sendable {
     package var seed: UInt64
     package var nodes = 3
+    /// Machines that operators may add to the cluster. Their ids follow those of the first nodes.
+    package var spares = 0
     package var shards = 4
     package var replicas = 3
     package var participants = 40
@@ -18,7 +20,7 @@ package struct WorldParameters: Sendable {
     package var isBeyondBudget = false
     /// Whether some nodes may stay dead for good when the other faults have ended.
     package var mayLoseNodes = true
-    /// City and data centre of each node. Without them the nodes take turns in three cities.
+    /// City and data centre of each machine. Without them the nodes take turns in three cities.
     package var sites: [(city: String, dataCentre: String)] = []
 
     // Time, in microseconds
@@ -82,8 +84,14 @@ package struct WorldParameters: Sendable {
     package var restartsCredits = false
 
     /// The kinds of faults in this world, and the number of faults.
-    package var faultKinds: [FaultKind] = FaultKind.allCases
+    package var faultKinds = FaultKind.allCases.filter { !FaultKind.growth.contains($0) }
     package var faults = 12
+    /// The number of further faults, of the kinds in `FaultKind.growth`.
+    var growthFaults = 0
+    /// Whether `cluster init` and its nodes crash while the cluster is founded.
+    package var interruptsFounding = false
+    /// What the operators set after the founding; `nil` = the usual ten minutes.
+    package var deadAfterSeconds: UInt32?
     /// The faults of a scenario, in any order. `nil` = the seed draws them.
     package var scenario: [PlannedFault]?
     /// Percentage of participants whose net debit caps are so small that payments reach them.
@@ -123,7 +131,8 @@ package struct WorldParameters: Sendable {
         it.fingerprintMask = random.below(8) == 0 ? (1 << 12) - 1 : .max
         it.retainedClosedDays = random.pick([0, 1, 2])
         // These are drawn further down, so that older seeds keep their worlds.
-        let later: [FaultKind] = [.slowReader, .clocksBack, .clocksWrongAtStart, .slowReads, .runDamage]
+        let later: [FaultKind] =
+            [.slowReader, .clocksBack, .clocksWrongAtStart, .slowReads, .runDamage] + FaultKind.growth
         it.faultKinds = FaultKind.allCases.filter { !later.contains($0) && random.below(5) < 2 }
         it.faults = Int(random.below(30))
         it.isBeyondBudget = random.below(10) == 0
@@ -152,8 +161,27 @@ package struct WorldParameters: Sendable {
         if clockRandom.oneIn(3) { it.faultKinds.append(.clocksBack) }
         if clockRandom.oneIn(6) { it.faultKinds.append(.clocksWrongAtStart) }
         it.drawRuns()
+        it.drawGrowth()
         return it
     }
+
+    /// About a third of the worlds grow and shrink. Moves take time, so these are the smaller ones.
+    private mutating func drawGrowth() {
+        var random = SeededRandom(seed: seed ^ 0x6207_0047)
+        interruptsFounding = random.oneIn(4)
+        guard random.below(5) < 2, nodes <= 7, shards <= 6 else { return }
+        spares = min(Int(random.within(1...3)), 9 - nodes)
+        growthFaults = Int(random.within(2...9))
+        faultKinds += [.addNode, .decommission] + FaultKind.growth.dropFirst(2).filter { _ in random.below(5) < 3 }
+        // Logs are compacted only when days close. Only then does a new replica need a snapshot and old entries.
+        if !faultKinds.contains(.days), random.oneIn(3) { faultKinds.append(.days) }
+        // Then every longer fault moves replicas.
+        if random.oneIn(2) { deadAfterSeconds = UInt32(random.within(1...4)) }
+        // In one city every node can take every replica.
+        if random.oneIn(2) { sites = (1...machines).map { (city: "city-0", dataCentre: "dc-\($0 % 6)") } }
+    }
+
+    var machines: Int { nodes + spares }
 
     private mutating func drawRuns() {
         var random = SeededRandom(seed: seed ^ 0x2055_0F1D)
@@ -215,6 +243,9 @@ package struct WorldParameters: Sendable {
         parts += ["latency \(latency)+\(jitter) µs", "sync \(syncLatency) µs", "segments \(segmentBytes >> 10) KiB"]
         parts += ["checkpoints \(checkpointBytes >> 10) KiB", "faults \(faults) of [\(kinds)]"]
         parts += ["runs of \(runRecords), merged by \(runOptions.fanIn)", "\(sequences) sequences"]
+        if spares > 0 { parts.append("\(spares) spare machines, \(growthFaults) faults of growth") }
+        if let deadAfterSeconds { parts.append("dead after \(deadAfterSeconds) s") }
+        if interruptsFounding { parts.append("an interrupted founding") }
         if entryRecords < Limits.maximumRecords { parts.append("\(entryRecords) records an entry") }
         if fingerprintMask != .max { parts.append("fingerprints of 12 bits") }
         if hasSubscriber { parts.append("a subscriber") }

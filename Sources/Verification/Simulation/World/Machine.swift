@@ -1,5 +1,7 @@
 import ClearingModel
 import Engine
+import LogStore
+import Wire
 
 /// One simulated node: a process that starts and ends, a disk that stays, and two clocks.
 final class Machine {
@@ -11,9 +13,16 @@ final class Machine {
     }
 
     let position: Int
-    let node: NodeID
-    var incarnation: Incarnation
+    let site: TopologyNode
+    /// A spare machine does not run until an operator adds it.
+    var isInstalled: Bool
+    /// `nil` until an engine has started on this disk.
+    var replica: ReplicaID?
     var disk = SimulatedDisk()
+    /// The node's own disk, while an empty directory stands in its place.
+    var unmounted: (disk: SimulatedDisk, replica: ReplicaID?)?
+    /// A process is first a newcomer, and then an engine.
+    var newcomer: Newcomer?
     var engine: Engine?
     /// Number of the process on this node. Events for an earlier process are dropped.
     var life = 0
@@ -51,8 +60,6 @@ final class Machine {
 
     var lanes = DiskLane.all
 
-    /// Operators were asked to take this incarnation into its groups, and it is not a voter everywhere yet.
-    var rejoining = false
     /// The node stays dead until the end of the liveness phase.
     var isDeadForEver = false
     /// Until this time the process may stop by itself, because of a fault.
@@ -62,14 +69,15 @@ final class Machine {
     /// The disk was emptied, the node has kept its name, and it may not have all its data again.
     var isEmptied = false
 
-    init(position: Int, monotonicBase: UInt64) {
+    init(position: Int, site: TopologyNode, isInstalled: Bool, monotonicBase: UInt64) {
         self.position = position
-        node = NodeID(UInt32(position + 1))
-        incarnation = Incarnation(1)
+        self.site = site
+        self.isInstalled = isInstalled
         anchor = (0, monotonicBase)
     }
 
-    var replica: ReplicaID { ReplicaID(node: node, incarnation: incarnation) }
+    var node: NodeID { site.id }
+
     /// The node's monotonic time at this simulated microsecond.
     func monotonic(_ now: UInt64) -> MonotonicTime {
         let passed = Int64(now - anchor.simulated)
@@ -85,5 +93,32 @@ final class Machine {
     /// The machine sleeps, while all its clocks continue.
     func sleep(microseconds: UInt64) { anchor.value += microseconds * 1_000 }
 
-    var isUp: Bool { engine != nil }
+    var isUp: Bool { engine != nil || newcomer != nil }
+
+    // MARK: The process, whatever it is at the moment
+
+    /// Somebody has connected to this node. `nil` if no process runs.
+    func accept(_ authority: Authority, at now: UInt64) -> ConnectionID? {
+        engine?.opened(authority: authority, dialled: nil, now: monotonic(now))
+            ?? newcomer?.opened(authority: authority)
+    }
+
+    func received(_ bytes: UnsafeRawBufferPointer, on id: ConnectionID, at now: UInt64) {
+        engine?.received(bytes, on: id, now: monotonic(now))
+        newcomer?.received(bytes, on: id)
+    }
+
+    func closed(_ id: ConnectionID, at now: UInt64) {
+        engine?.closed(id, now: monotonic(now))
+        newcomer?.closed(id)
+    }
+
+    func completed(_ completion: DiskCompletion, at now: UInt64) {
+        engine?.completed(completion, now: monotonic(now))
+        newcomer?.completed(completion)
+    }
+
+    func takeOutput(_ id: ConnectionID) -> [OutputQueue.Part] {
+        engine?.takeOutput(id) ?? newcomer?.takeOutput(id) ?? []
+    }
 }

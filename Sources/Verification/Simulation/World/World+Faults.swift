@@ -18,7 +18,10 @@ extension World {
             if strikesAnyhow(fault, machine) { strikes(fault.kind) }
             carryOut(fault, on: machine, &random)
         }
-        let strikesLater: [FaultKind] = [.crashPoint, .hunt, .failWrite, .failSync, .diskFull, .slowReader]
+        let strikesLater: [FaultKind] = [
+            .crashPoint, .hunt, .failWrite, .failSync, .diskFull, .slowReader, .addNode, .decommission, .rebalance,
+            .cancel, .comeBack,
+        ]
         if injected[fault.kind] == before, !strikesLater.contains(fault.kind) {
             trace.add(.notice, at: now, node: fault.node, 0, "#\(fault.number) finds nothing to break")
             if fault.aim != nil { idle.append(fault.number) }
@@ -116,25 +119,23 @@ extension World {
             damage(fault, &random)
         case .wipe:
             moveVictims(fault)
-            guard let victim = victims.randomElement(using: &random), !machines[victim].rejoining else { return }
+            guard let victim = victim(&random) else { return }
             strikes(.wipe)
-            wipe(machines[victim], downFor: fault.lasts)
+            wipe(victim, downFor: fault.lasts)
             // Leaders fall while the membership changes.
             if random.oneIn(3) {
                 var chase = fault
                 chase.lasts = max(fault.lasts, 6_000_000)
                 hunt(chase, cutOff: nil, random)
             }
-            if random.oneIn(4) { machines[victim].crash = (.snapshot, 1, random.oneIn(2), fault.lasts) }
+            if random.oneIn(4) { victim.crash = (.snapshot, 1, random.oneIn(2), fault.lasts) }
         case .emptied:
             moveVictims(fault)
-            guard let victim = victims.randomElement(using: &random), !machines[victim].rejoining,
-                isHeldByOthers(machines[victim])
-            else { return }
+            guard let victim = victim(&random), isHeldByOthers(victim) else { return }
             strikes(.emptied)
             // A snapshot without a log looks like a crash during its installation.
-            let isLogOnly = random.oneIn(2) && checker.track(machines[victim].node)?.hasSnapshots == false
-            empty(machines[victim], downFor: fault.lasts, isLogOnly: isLogOnly)
+            let isLogOnly = random.oneIn(2) && checker.track(victim.node)?.hasSnapshots == false
+            empty(victim, downFor: fault.lasts, isLogOnly: isLogOnly)
         case .restart: for one in machines { rollingRestart(one, fault, &random) }
         case .transfer:
             let shard = ShardID(UInt16(random.below(UInt64(parameters.shards + 1))))
@@ -162,6 +163,17 @@ extension World {
             sleptAt = now
             checker.slept(microseconds: span)
             for one in machines { one.sleep(microseconds: span) }
+        case .addNode: addNode(fault, &random)
+        case .decommission: decommission(fault, &random)
+        case .rebalance: rebalance(fault, &random)
+        case .cancel: mapEditor.append(map.leaving.isEmpty ? .rebalance(false) : .keep(map.leaving), as: .cancel)
+        case .comeBack: bringBack(fault)
+        case .death:
+            moveVictims(fault)
+            killForGood(&random)
+        case .unmount:
+            moveVictims(fault)
+            unmount(fault, &random)
         }
     }
 
@@ -195,9 +207,9 @@ extension World {
             let other = Int(random.below(UInt64(network.ends)))
             if other != fault.node { cut(fault.node, other) }
         case .dataCentre:
-            let place = topology.nodes[fault.node]
-            for a in 0..<nodes where topology.nodes[a].city == place.city {
-                for b in 0..<network.ends where b >= nodes || topology.nodes[b].city != place.city { cut(a, b) }
+            let place = machines[fault.node].site
+            for a in 0..<nodes where machines[a].site.city == place.city {
+                for b in 0..<network.ends where b >= nodes || machines[b].site.city != place.city { cut(a, b) }
             }
         default: break
         }
@@ -261,21 +273,11 @@ extension World {
     /// Whether anybody is at this end of the network. Clients always are.
     func isUp(_ end: Int) -> Bool { end >= machines.count || machines[end].isUp }
 
-    /// Chooses other nodes whose disks may be damaged or wiped, but only after the present ones are completely
-    /// repaired. So only a minority of replicas is ever affected at the same time
-    /// (docs/internals/decisions/0003-fault-budget.md).
-    private func moveVictims(_ fault: PlannedFault) {
-        var random = SeededRandom(seed: fault.seed ^ 0x71C7_1A50)
-        guard !parameters.isBeyondBudget, random.oneIn(2), victims.allSatisfy({ isWhole(machines[$0]) }) else { return }
-        victims = Self.victims(parameters, &random)
-        trace.add(.notice, at: now, node: fault.node, 0, "victims \(victims.map { $0 + 1 })")
-    }
-
     /// Whether each group of this node has another replica whose disk was not emptied. If all disks of a group are
     /// empty, it looks like a new group.
     private func isHeldByOthers(_ machine: Machine) -> Bool {
-        topology.placements.filter { $0.nodes.contains(machine.node) }.allSatisfy { placement in
-            machines.contains { $0 !== machine && placement.nodes.contains($0.node) && !$0.isEmptied }
+        checker.members.filter { $0.replica(on: machine.node) != nil }.allSatisfy { members in
+            members.voters.contains { $0.node != machine.node && !self.machine($0.node).isEmptied }
         }
     }
 
@@ -293,8 +295,7 @@ extension World {
     }
 
     private func damage(_ fault: PlannedFault, _ random: inout SeededRandom) {
-        guard let victim = victims.randomElement(using: &random) else { return }
-        let machine = machines[victim]
+        guard let machine = victim(&random) else { return }
         if fault.kind == .runDamage, fault.number % 4 == 0 { return removeRuns(of: machine) }
         let kind = random.pick(DiskDamage.allCases)
         for _ in 0...random.below(3) {
@@ -304,7 +305,7 @@ extension World {
             }
             machine.isDamaged = true
             strikes(fault.kind)
-            trace.add(.fault, at: now, node: victim, 0, what)
+            trace.add(.fault, at: now, node: machine.position, 0, what)
             checker.damaged(machine.node)
         }
         // A process notices damage when it reads the data, at the latest at its next start.

@@ -2,7 +2,8 @@ import ClearingModel
 import Engine
 import Wire
 
-/// The connection that the second node opens to the first one. Both nodes dial, so each pair has two of these.
+/// The connection that the second node opens to the first one. Both nodes dial, so each pair has two of these. A
+/// node dials only the nodes of its own map.
 struct PeerLink {
     var first: Int
     var second: Int
@@ -34,7 +35,8 @@ extension World {
         links[index].isWaiting = false
         let link = links[index]
         guard let caller = machines[link.second].engine, link.wire == nil else { return }
-        if caller.isConnected(to: machines[link.first].node) {
+        let called = machines[link.first].node
+        if caller.isConnected(to: called) || caller.isDropped || caller.map.topology.node(called) == nil {
             links[index].failures = 0
             return redial(index, after: 500_000)
         }
@@ -53,12 +55,9 @@ extension World {
         let link = links[index]
         let (first, second) = (machines[link.first], machines[link.second])
         guard link.attempt == attempt, link.wire == nil, let caller = second.engine else { return }
-        guard let called = first.engine, now >= first.pausedUntil, !network.isPartitioned(link.first, link.second)
-        else {
-            return redialLater(index)
-        }
-        let atFirst = called.opened(
-            authority: Authority(roles: [.node(second.node)]), dialled: nil, now: monotonic(first))
+        guard now >= first.pausedUntil, !network.isPartitioned(link.first, link.second),
+            let atFirst = first.accept(Authority(roles: [.node(second.node)]), at: now)
+        else { return redialLater(index) }
         let atSecond = caller.opened(
             authority: Authority(roles: [.node(first.node)]), dialled: first.node, now: monotonic(second))
         links[index].wire = addWire(.node(link.first, atFirst), .node(link.second, atSecond))
@@ -107,9 +106,9 @@ extension World {
 
     /// A node closes a connection after its output has left.
     func close(_ id: ConnectionID, of machine: Machine) {
-        guard let engine = machine.engine else { return }
+        guard machine.isUp else { return }
         if let (wire, side) = wire(of: machine, id) { endSide(side, of: wire) }
-        engine.closed(id, now: monotonic(machine))
+        machine.closed(id, at: now)
         scheduleIteration(machine)
     }
 
@@ -225,7 +224,12 @@ extension World {
         case .parts where !to.isOpen:
             // The kernel does not know this connection any more, so it answers with a reset.
             if isUp(to.place) { push(.end, on: wire, to: 1 - side) }
-        case .parts(let parts): deliver(parts, to: to.end)
+        case .parts(let parts):
+            let from = wire.sides[1 - side].place
+            if parameters.spares > 0, max(from, to.place) < machines.count {
+                checker.heard(machines[from].node, by: machines[to.place].node)
+            }
+            deliver(parts, to: to.end)
         case .end: if to.isOpen { lose(side, of: wire, byReset: false) }
         }
     }
@@ -234,10 +238,10 @@ extension World {
         switch end {
         case .node(let position, let id):
             let machine = machines[position]
-            guard let engine = machine.engine else { return }
+            guard machine.isUp else { return }
             for part in parts {
                 trace.add(.received, at: now, node: position, part.checksum)
-                feed(part) { engine.received($0, on: id, now: monotonic(machine)) }
+                feed(part) { machine.received($0, on: id, at: now) }
             }
             scheduleIteration(machine)
         case .client(let number, let connection):
@@ -269,7 +273,7 @@ extension World {
         case .node(let position, let id):
             let machine = machines[position]
             trace.add(.closed, at: now, node: position, byReset ? 1 : 0)
-            machine.engine?.closed(id, now: monotonic(machine))
+            machine.closed(id, at: now)
             scheduleIteration(machine)
         case .client(let number, let connection): clients[number].closed(connection, wire: wire.number, in: self)
         }

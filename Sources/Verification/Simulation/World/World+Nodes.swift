@@ -7,18 +7,43 @@ extension World {
     // MARK: Start and exit
 
     func start(_ machine: Machine) {
-        precondition(machine.engine == nil, "one process a node")
+        precondition(!machine.isUp, "one process a node")
         machine.life += 1
-        machine.leap = 0
-        machine.mayDistrustClock = sleptAt != nil || startError != 0
         machine.drain = nil
         machine.isIterationScheduled = false
         machine.nextTick = .max
         machine.lanes = DiskLane.all
+        if machine.disk.dropCache(&diskRandom) { checker.powerLost(machine.node) }
+        trace.add(.started, at: now, node: machine.position, 0, "started")
+        let newcomer = Newcomer(cluster: topology.cluster, node: machine.node)
+        machine.newcomer = newcomer
+        newcomer.start()
+        scheduleIteration(machine)
+    }
+
+    /// Carries out the effects of a newcomer. When it knows its incarnation and a map, the engine takes its place.
+    private func iteration(_ machine: Machine, _ newcomer: Newcomer) {
+        carryOut(newcomer.takeEffects(), of: machine)
+        guard machine.newcomer === newcomer, let (replica, map) = newcomer.result,
+            machine.lanes.allSatisfy(\.operations.isEmpty)
+        else { return }
+        machine.newcomer = nil
+        endWires(of: machine, silently: false)
+        if machine.replica != replica, incarnations.contains(replica) {
+            fail("IncarnationsOnce", "no two disks get the same incarnation", "\(replica) was given again")
+        }
+        if machine.replica != replica { incarnations.append(replica) }
+        machine.replica = replica
+        startEngine(machine, as: replica, map)
+    }
+
+    private func startEngine(_ machine: Machine, as replica: ReplicaID, _ map: ClusterMap) {
+        machine.leap = 0
+        machine.mayDistrustClock = sleptAt != nil || startError != 0
         let seed = parameters.seed &* 31 &+ UInt64(machine.position) &* 1_000_003 &+ UInt64(machine.life)
         var secretRandom = SeededRandom(seed: seed ^ 0x5EC2E7)
         var configuration = EngineConfiguration(
-            replica: machine.replica, topology: topology, seed: seed, secret: ClusterSecret(using: &secretRandom),
+            replica: replica, map: map, seed: seed, secret: ClusterSecret(using: &secretRandom),
             logOptions: parameters.logOptions, ledgerOptions: parameters.ledgerOptions)
         configuration.runOptions = parameters.runOptions
         configuration.horizonDelay = parameters.horizonDelay
@@ -30,11 +55,10 @@ extension World {
         configuration.checkpointLagSegments = parameters.checkpointLagSegments
         configuration.feedWindowBytes = parameters.feedWindow
         configuration.feedRecords = parameters.feedRecords
-        if machine.disk.dropCache(&diskRandom) { checker.powerLost(machine.node) }
         let engine = Engine(configuration: configuration, now: monotonic(machine), wall: wall(machine))
         machine.engine = engine
-        trace.add(.started, at: now, node: machine.position, UInt64(machine.incarnation.rawValue), "started")
-        checker.started(machine.replica, engine: engine, disk: machine.disk)
+        trace.add(.started, at: now, node: machine.position, map.number, "runs as \(replica)")
+        checker.started(replica, engine: engine, disk: machine.disk)
         engine.start()
         carryOut(engine.takeEffects(), of: machine)
         scheduleTick(machine)
@@ -47,7 +71,7 @@ extension World {
             if power { losePower(machine) }
             return
         }
-        machine.engine = nil
+        (machine.engine, machine.newcomer) = (nil, nil)
         machine.crash = nil
         trace.add(.stopped, at: now, node: machine.position, power ? 1 : 0, power ? "power cut" : "killed")
         checker.stopped(machine.node)
@@ -59,17 +83,19 @@ extension World {
         }
         machine.lanes = DiskLane.all
         if power { losePower(machine) }
-        for case let wire? in wires {
-            // The other side learns of the end only if the kernel still runs.
-            for side in 0...1 where wire.sides[side].place == machine.position {
-                endSide(side, of: wire, silently: power)
-            }
-        }
-        machine.wires = []
+        // The other side learns of the end only if the kernel still runs.
+        endWires(of: machine, silently: power)
         machine.life += 1
         if let downFor, !machine.isDeadForEver {
             queue.push(.start(node: machine.position, life: machine.life), at: now + max(downFor, 1_000))
         }
+    }
+
+    private func endWires(of machine: Machine, silently: Bool) {
+        for (_, number, side) in machine.wires {
+            if let wire = wires[number] { endSide(side, of: wire, silently: silently) }
+        }
+        machine.wires = []
     }
 
     private func losePower(_ machine: Machine) {
@@ -136,11 +162,13 @@ extension World {
     }
 
     func iteration(_ machine: Machine, _ life: Int) {
-        guard machine.life == life, let engine = machine.engine else { return }
+        guard machine.life == life else { return }
         if now < machine.pausedUntil {
             return queue.push(.iteration(node: machine.position, life: life), at: machine.pausedUntil)
         }
         machine.isIterationScheduled = false
+        if let newcomer = machine.newcomer { return iteration(machine, newcomer) }
+        guard let engine = machine.engine else { return }
         let wall = wall(machine)
         trace.add(.iteration, at: now, node: machine.position, wall.rawValue)
         engine.endIteration(now: monotonic(machine), wall: wall)
@@ -163,7 +191,7 @@ extension World {
     }
 
     func carryOut(_ effects: EngineEffects, of machine: Machine) {
-        guard let engine = machine.engine else { return }
+        guard machine.isUp else { return }
         let life = machine.life
         // The snapshot's checkpoint is durable, and the log's new start is not written yet.
         if effects.events.contains(where: { $0.kind == .snapshotApplied }), strikes(machine, .snapshot) { return }
@@ -174,7 +202,7 @@ extension World {
         }
         if !effects.disk.isEmpty { for lane in machine.lanes.indices { beginDisk(machine, lane) } }
         for id in effects.dirty {
-            let parts = engine.takeOutput(id)
+            let parts = machine.takeOutput(id)
             trace.mix(id.rawValue)
             trace.mix(parts)
             send(parts, from: machine, on: id)
@@ -224,8 +252,7 @@ extension World {
     }
 
     func diskDone(_ machine: Machine, _ life: Int, _ lane: Int) {
-        guard machine.life == life, let engine = machine.engine, let operation = machine.lanes[lane].operations.first
-        else { return }
+        guard machine.life == life, let operation = machine.lanes[lane].operations.first else { return }
         if now < machine.diskStalledUntil {
             return queue.push(.disk(node: machine.position, life: life, lane: lane), at: machine.diskStalledUntil)
         }
@@ -243,7 +270,7 @@ extension World {
             }
         if let point, strikes(machine, point) { return }
         if machine.lanes[lane].end(operation, perform(operation, of: machine)) {
-            for completion in machine.lanes[lane].ended { engine.completed(completion, now: monotonic(machine)) }
+            for completion in machine.lanes[lane].ended { machine.completed(completion, at: now) }
             machine.lanes[lane].observed()
             scheduleIteration(machine)
         }
@@ -290,30 +317,42 @@ extension World {
 
     private func failed(_ machine: Machine, _ failure: EngineFailure) {
         trace.add(.failure, at: now, node: machine.position, 0, failure.text)
-        if now >= machine.excusedUntil && !parameters.isBeyondBudget || failure.text.contains("hashes to") {
+        // Damage has destroyed both copies of the identity. The operator does what the message says.
+        if machine.newcomer != nil, failure.isConfiguration, machine.isDamaged, machine.unmounted == nil {
+            return wipe(machine, downFor: 200_000)
+        }
+        let isExcused = now < machine.excusedUntil || parameters.isBeyondBudget || isReplaced(machine)
+        if !isExcused || failure.text.contains("hashes to") {
             fail("NodeStands", "a node stops by itself only if its disk fails to write or sync", failure.text)
         }
         crash(machine, power: false, downFor: 200_000)
     }
 
-    /// Gives the node an empty disk and a new incarnation. Operators are then asked to take it into its groups.
+    /// Gives the node an empty disk. It just starts, and waits until the directory admits it.
     func wipe(_ machine: Machine, downFor: UInt64) {
-        crash(machine, power: false, downFor: nil)
-        machine.disk = SimulatedDisk()
-        machine.incarnation = Incarnation(machine.incarnation.rawValue + 1)
+        insert(SimulatedDisk(), of: nil, into: machine, downFor: downFor)
+        machine.unmounted = nil
         machine.isDamaged = false
         machine.isEmptied = false
-        machine.rejoining = true
         trace.add(.fault, at: now, node: machine.position, 0, "wiped")
+    }
+
+    /// Stops the node, and starts it with another disk.
+    func insert(_ disk: SimulatedDisk, of replica: ReplicaID?, into machine: Machine, downFor: UInt64) {
+        crash(machine, power: false, downFor: nil)
+        (machine.disk, machine.replica) = (disk, replica)
+        checker.changedDisk(of: machine.node, to: replica)
         queue.push(.start(node: machine.position, life: machine.life), at: now + downFor)
     }
 
-    /// Gives the node an empty disk under its old name, as if an operator had formatted the disk by mistake.
+    /// Gives the node an empty disk under its old name, as if somebody had copied the file `identity` to a new disk.
     ///
     /// - Parameter isLogOnly: the checkpoints stay. They are then the only sign that the node has lost its votes.
     func empty(_ machine: Machine, downFor: UInt64, isLogOnly: Bool = false) {
         crash(machine, power: false, downFor: nil)
+        guard let replica = machine.replica else { preconditionFailure("an empty disk has no name to keep") }
         if isLogOnly { machine.disk.eraseLog() } else { machine.disk.erase() }
+        machine.disk.put(NodeIdentity(cluster: topology.cluster, replica: replica).encoded, as: .identity)
         machine.isDamaged = true
         machine.isEmptied = true
         trace.add(

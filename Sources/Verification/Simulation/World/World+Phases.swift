@@ -25,6 +25,8 @@ package struct SimulationResult: Sendable {
 extension World {
     /// Maximum time until everything works again after the last fault, in simulated microseconds.
     static let healingTime: UInt64 = 60_000_000
+    /// A node receives one replica at a time, so the moves of a world with spare machines may take longer.
+    private static let movingTime: UInt64 = 180_000_000
     private static let setUpTime: UInt64 = 20_000_000
     private static let newWorkSeconds: UInt64 = 8
     private static let liveness =
@@ -52,14 +54,20 @@ extension World {
 
     private func setUp() {
         trace.add(.phase, at: now, node: 0, 0, "set up")
-        for machine in machines { start(machine) }
-        for client in clients { client.start(in: self) }
+        for machine in machines where machine.isInstalled { start(machine) }
+        let office = clients[parameters.clients]
+        office.start(in: self)
+        continueFounding()
+        _ = run(until: Self.setUpTime, pause: 0) { self.mapEditor.founding == nil }
+        for machine in machines { machine.crash = nil }
+        for client in clients where client !== office { client.start(in: self) }
         queue.push(.operatorTick, at: now + 50_000)
         queue.push(.interval, at: now + 1_000_000)
         let ready = run(until: Self.setUpTime) { [self] in
             simulatedOperator.isLoaded
-                && machines.allSatisfy { machine in
-                    machine.engine!.groupStatuses().allSatisfy {
+                && living.allSatisfy { machine in
+                    guard let engine = machine.engine, engine.isRunning else { return false }
+                    return engine.groupStatuses().allSatisfy {
                         $0.part == .none
                             || $0.directoryVersion >= simulatedOperator.version
                                 && ($0.shard.isDirectory || $0.openDays != nil)
@@ -115,19 +123,16 @@ extension World {
         simulatedOperator.isChanging = false
         simulatedOperator.restoreParticipants()
         guard prefundsEnough(), takesUpWork(), parameters.mayLoseNodes, !areHarmedDead, parameters.budget > 0,
-            faultRandom.oneIn(3)
+            faultRandom.oneIn(3), hasAllVoters
         else { return }
         trace.add(.phase, at: now, node: 0, 0, "others stay dead")
-        var others = machines.indices.filter { !victims.contains($0) }
-        for _ in 0..<parameters.budget {
-            endForEver(machines[others.remove(at: Int(faultRandom.below(UInt64(others.count))))])
-        }
+        let others = living.map(\.position).filter { !victims.contains($0) }
+        for other in Self.draw(parameters.budget, of: others, &faultRandom) { endForEver(machines[other]) }
         _ = takesUpWork()
     }
 
-    private func endForEver(_ machine: Machine) {
+    func endForEver(_ machine: Machine) {
         machine.isDeadForEver = true
-        machine.rejoining = false
         crash(machine, power: true, downFor: nil)
     }
 
@@ -158,6 +163,10 @@ extension World {
         guard violation == nil else { return false }
         if !run(until: limit, { self.isFinished }), violation == nil {
             fail("Liveness", Self.liveness, unfinished)
+        }
+        let end = parameters.spares > 0 ? healingStart + Self.movingTime : limit
+        if violation == nil, !isAtRest, !run(until: end, pause: 100_000, { self.isAtRest }), violation == nil {
+            fail(MapConverges.name, MapConverges.rule, (unmoved + [unfinished]).joined(separator: "; "))
         }
         return violation == nil
     }

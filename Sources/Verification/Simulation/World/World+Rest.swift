@@ -1,5 +1,6 @@
 import ClearingModel
 import Engine
+import Growth
 
 /// Checks whether a cluster without faults has finished all its work.
 extension World {
@@ -9,20 +10,21 @@ extension World {
         clients.allSatisfy { $0.role != .payer || $0.workload.isSettled } && unsettled.isEmpty && unfinished.isEmpty
     }
 
-    /// A description of everything that is not finished; empty if all is well.
+    var isAtRest: Bool { unmoved.isEmpty && isFinished }
+
+    /// A description of everything that is not finished, except moves; empty if all is well.
     var unfinished: String {
         var list: [String] = []
-        let living = machines.filter { !$0.isDeadForEver }
-        for machine in living {
+        let living = living
+        for machine in living where machine.replica != nil && !isReplaced(machine) {
             guard let engine = machine.engine, engine.isRunning else {
                 list.append("node \(machine.node) does not run")
                 continue
             }
-            if machine.rejoining { list.append("node \(machine.node) is not taken in") }
-            list += unhealed(machine.node, engine)
+            list += unhealed(machine.node, engine) { self.votes(machine, in: $0) }
         }
         for placement in topology.placements {
-            let statuses = living.compactMap { machine in
+            let statuses = living.filter { votes($0, in: placement.shard) }.compactMap { machine in
                 machine.engine?.groupStatuses().first { $0.shard == placement.shard && $0.part != .none }
                     .map { (node: machine.node, status: $0) }
             }
@@ -49,18 +51,72 @@ extension World {
         return list.joined(separator: "; ")
     }
 
-    /// Whether a node runs, and no damage to its disk is left.
+    /// Everything in which nodes and members differ from the map, and what the planner has still to do.
+    var unmoved: [String] {
+        let (map, living) = (map, living)
+        var list = mapEditor.edits.map { "the edit \($0.edit) waits" }
+        for machine in living {
+            guard let engine = machine.engine, engine.isRunning, !isReplaced(machine) else {
+                list.append("node \(machine.node) is not admitted")
+                continue
+            }
+            if engine.map.number != map.number {
+                list.append("node \(machine.node) has map \(engine.map.number) of \(map.number)")
+            }
+            for group in (0..<engine.inspectedGroups).map(engine.inspectGroup) {
+                let members = checker.members[group.shard.position]
+                if !map.wanted(group.shard).contains(machine.node), members.replica(on: machine.node) == nil {
+                    list.append("node \(machine.node) keeps its replica of shard \(group.shard)")
+                }
+                if group.shard.isDirectory, group.raft.role == .leader { list += unplanned(by: engine) }
+            }
+        }
+        for placement in map.topology.placements {
+            let (wanted, members) = (placement.nodes.map(machine), checker.members[placement.shard.position])
+            // The replica that a dead node was to replace has to stay.
+            let isExact =
+                members.voters.count == wanted.count && members.learners.isEmpty
+                || wanted.contains(where: \.isDeadForEver)
+            if !isExact || !wanted.allSatisfy({ $0.isDeadForEver || votes($0, in: placement.shard) }) {
+                list.append("shard \(placement.shard) has \(members), and the map wants \(placement.nodes)")
+            }
+        }
+        return list
+    }
+
+    /// What the directory's leader has still to do.
+    private func unplanned(by leader: Engine) -> [String] {
+        let census = leader.census
+        let planner = Planner(census)
+        if let change = planner.next() { return ["the planner wants to \(change)"] }
+        let dead = map.topology.nodes.map(\.id).filter { machine($0).isDeadForEver }
+        if map.deadAfterSeconds < ClusterMap.usualDeadAfterSeconds, census.dead.sorted() != dead {
+            return ["the directory's leader takes \(census.dead) for dead, and not \(dead)"]
+        }
+        guard dead.isEmpty else { return [] }
+        if map.wantsRebalance { return ["the rebalance goes on"] }
+        return map.leaving.isEmpty || !planner.blockers.isEmpty ? [] : ["\(map.leaving) are still leaving"]
+    }
+
+    /// Whether the committed membership of a shard has the node's present disk as a voter.
+    private func votes(_ machine: Machine, in shard: ShardID) -> Bool {
+        machine.replica.map(checker.members[shard.position].isVoter) ?? false
+    }
+
+    /// Whether a node runs, votes wherever the map wants it, and no damage to its disk is left.
     func isWhole(_ machine: Machine) -> Bool {
-        guard let engine = machine.engine, engine.isRunning, machine.drain == nil, !machine.rejoining,
-            !machine.isDamaged, !checker.isHarmed(machine.node)
+        guard let engine = machine.engine, engine.isRunning, machine.drain == nil, machine.unmounted == nil,
+            !isReplaced(machine), !machine.isDamaged, !checker.isHarmed(machine.node),
+            map.shards(of: machine.node).allSatisfy({ votes(machine, in: $0) })
         else { return false }
         return unhealed(machine.node, engine).isEmpty
     }
 
     /// The problems of a node's replicas that still wait for a repair or for a recovery grant.
-    private func unhealed(_ node: NodeID, _ engine: Engine) -> [String] {
+    private func unhealed(_ node: NodeID, _ engine: Engine, in counts: (ShardID) -> Bool = { _ in true }) -> [String] {
         (0..<engine.inspectedGroups).compactMap { place in
             let group = engine.inspectGroup(place)
+            guard counts(group.shard) else { return nil }
             let raft = group.raft
             var faults = raft.fence.isEmpty ? [] : ["is fenced (\(raft.fence))"]
             if let hole = raft.hole { faults.append("has a hole at \(hole)") }

@@ -29,10 +29,13 @@ extension World {
             restarting += nodes
             if restarting == nodes { restartFirst() }
         case .wipe:
-            for one in hit where !one.rejoining {
+            for one in hit where one.replica != nil {
                 strikes(.wipe)
                 wipe(one, downFor: fault.lasts)
             }
+        case .addNode: add(hit, after: 1_000, rebalance: aim.rebalances)
+        case .decommission: mapEditor.append(.decommission(hit.map(\.node)), as: .decommission)
+        case .rebalance: mapEditor.append(.rebalance(true), as: .rebalance)
         default:
             // The other faults of single nodes draw nothing.
             var random = SeededRandom(seed: fault.seed)
@@ -114,7 +117,7 @@ extension World {
     /// waited for the end of another one.
     func continueScenario() {
         guard !isHealing else { return }
-        if let node = restarting.first, isBack(node) {
+        if let node = restarting.first, isBack(node) || map.topology.node(machines[node].node) == nil {
             restarting.removeFirst()
             restartFirst()
         }
@@ -130,7 +133,10 @@ extension World {
 
     private func isOver(_ number: Int) -> Bool {
         guard let fault = begun[number], now >= fault.until else { return false }
-        return fault.nodes.allSatisfy { !restarting.contains($0) && isBack($0) }
+        if plan.contains(where: { $0.number == number && FaultKind.growth.contains($0.kind) }) {
+            return unmoved.isEmpty
+        }
+        return living.map(\.position).filter(fault.nodes.contains).allSatisfy { !restarting.contains($0) && isBack($0) }
     }
 
     /// Whether a node runs, and has caught up with its groups.

@@ -16,6 +16,7 @@ import Engine
 /// the seed. So the same seed always gives the same run, byte for byte.
 package final class World {
     package let parameters: WorldParameters
+    /// As the cluster is founded. `map` has the nodes and placements of the moment.
     package let topology: ClusterTopology
     package let plan: [PlannedFault]
     /// Numbers of planned faults that this run leaves out (`--shrink`).
@@ -33,6 +34,7 @@ package final class World {
     var links: [PeerLink] = []
     var clients: [SimulatedClient] = []
     var simulatedOperator: SimulatedOperator
+    var mapEditor: SimulatedMapEditor
     var cutOffs: SimulatedCutOffs
     /// Each kind of randomness has its own source, so that leaving out a fault changes little else.
     var networkRandom: SeededRandom
@@ -47,6 +49,8 @@ package final class World {
     var startError: Int64 = 0
     /// Nodes whose disks may be damaged or wiped. They are replaced only when all of them are completely repaired.
     var victims: [Int] = []
+    /// All incarnations that disks have had.
+    var incarnations: [ReplicaID] = []
     /// Simulated microseconds from sending an instruction to its decision, in the order of the decisions.
     var latencies: [UInt64] = []
     var safetyStart: UInt64 = 0
@@ -83,12 +87,13 @@ package final class World {
         faultRandom = SeededRandom(seed: seed ^ 0xFA17)
         var random = SeededRandom(seed: seed ^ 0x3A9E)
         let sites = parameters.sites
-        let nodes = (1...parameters.nodes).map { n in
+        let all = (1...parameters.machines).map { n in
             let site = sites.isEmpty ? (city: "city-\(n % 3)", dataCentre: "dc-\(n % 6)") : sites[n - 1]
             return TopologyNode(
                 id: NodeID(UInt32(n)), city: site.city, dataCentre: site.dataCentre, address: "127.77.0.\(n)",
                 port: 7_400, adminPort: 7_401)
         }
+        let nodes = Array(all.prefix(parameters.nodes))
         do throws(PlacementError) {
             topology = ClusterTopology(
                 cluster: ClusterID(high: 0x5155_414E_5041_4E00, low: seed), nodes: nodes,
@@ -103,36 +108,34 @@ package final class World {
             limits: parameters.products)
         let start = topology.calendar.start(of: BusinessDay(20_780))
         wallStart = WallTime(start.rawValue + parameters.startMinute * 60_000_000 + 30_000_000)
-        machines = (0..<parameters.nodes).map {
-            Machine(position: $0, monotonicBase: 1_000_000_000 + random.below(1 << 40))
+        machines = all.indices.map {
+            Machine(
+                position: $0, site: all[$0], isInstalled: $0 < nodes.count,
+                monotonicBase: 1_000_000_000 + random.below(1 << 40))
         }
         var roles = [SimulatedClient.Role](repeating: .payer, count: parameters.clients) + [.office]
         if parameters.hasSubscriber { roles.append(.subscriber) }
         roles += [SimulatedClient.Role](repeating: .bank, count: parameters.banks)
         if parameters.hasHostile { roles.append(.hostile) }
         if parameters.hasSettlement { roles.append(.agent) }
-        network = SimulatedNetwork(ends: parameters.nodes + roles.count)
+        network = SimulatedNetwork(ends: all.count + roles.count)
         simulatedOperator = SimulatedOperator(parameters: parameters, seed: random.next())
         cutOffs = SimulatedCutOffs(parameters: parameters, seed: seed ^ 0xC07_0FF)
-        for second in 0..<parameters.nodes {
-            for first in 0..<parameters.nodes where first != second {
+        mapEditor = SimulatedMapEditor(topology, parameters)
+        for second in all.indices {
+            for first in all.indices where first != second {
                 links.append(PeerLink(first: first, second: second))
             }
         }
-        victims = Self.victims(parameters, &random)
+        // They are a minority of every shard's replicas, unless the world may exceed the fault budget.
+        victims =
+            parameters.isBeyondBudget
+            ? Self.draw(all.count, of: Array(all.indices), &random)
+            : Self.draw(parameters.budget, of: Array(nodes.indices), &random)
         let recent = RecentPayments()
         for (number, role) in roles.enumerated() {
             clients.append(
                 SimulatedClient(number: number, role: role, world: self, recent: recent, seed: random.next()))
-        }
-    }
-
-    /// Draws the nodes whose disks may be damaged. They are a minority of every shard's replicas, unless the world may
-    /// exceed the fault budget.
-    static func victims(_ parameters: WorldParameters, _ random: inout SeededRandom) -> [Int] {
-        var left = Array(0..<parameters.nodes)
-        return (0..<(parameters.isBeyondBudget ? parameters.nodes : parameters.budget)).map { _ in
-            left.remove(at: Int(random.below(UInt64(left.count))))
         }
     }
 
@@ -145,6 +148,8 @@ package final class World {
 
     /// The counters of a node's process, by the node's position; `nil` if it does not run.
     package func metrics(of node: Int) -> EngineMetrics? { machines[node].engine?.metrics }
+
+    func machine(_ node: NodeID) -> Machine { machines[Int(node.rawValue) - 1] }
 
     func strikes(_ kind: FaultKind) { injected[kind, default: 0] += 1 }
 
@@ -165,9 +170,9 @@ package final class World {
 
     // MARK: Steps
 
-    /// Handles events until `condition` is true or `limit` is reached. Checks `condition` every few milliseconds.
+    /// Handles events until `condition` is true or `limit` is reached. Checks it every `pause` microseconds.
     /// - Returns: whether `condition` was true.
-    func run(until limit: UInt64, _ condition: () -> Bool = { false }) -> Bool {
+    func run(until limit: UInt64, pause: UInt64 = 5_000, _ condition: () -> Bool = { false }) -> Bool {
         var asked = now
         while found == nil, checker.violation == nil {
             guard let (time, event) = queue.pop(until: limit) else {
@@ -178,7 +183,7 @@ package final class World {
             steps += 1
             checker.now = MonotonicTime(rawValue: now * 1_000)
             handle(event)
-            if now >= asked + 5_000 {
+            if now >= asked + pause {
                 asked = now
                 if condition() { return true }
             }
@@ -204,16 +209,17 @@ package final class World {
         case .start(let node, let life):
             // This start may have been planned before the node was declared dead for ever.
             let machine = machines[node]
-            if machine.life == life, !machine.isUp, !machine.isDeadForEver { start(machine) }
+            if machine.life == life, !machine.isUp, machine.isInstalled, !machine.isDeadForEver { start(machine) }
         case .drained(let node, let life): drained(machines[node], life)
         case .interval:
             checker.interval()
-            for machine in machines where machine.isDamaged {
+            for machine in machines where machine.isDamaged && machine.unmounted == nil {
                 machine.isDamaged = checker.isHarmed(machine.node)
                 if !machine.isDamaged { machine.isEmptied = false }
             }
             checkDays()
             checkMoney()
+            emptyReplacedDisks()
             continueScenario()
             queue.push(.interval, at: now + 1_000_000)
         }

@@ -1,0 +1,20 @@
+import ClearingModel
+
+/// Compares the maps of all nodes. The world checks the rest of the rule in its liveness phase (World+Rest.swift).
+struct MapConverges: Invariant {
+    static let rule =
+        "maps with one number are equal, and no node goes back to an older one; without faults the moves end, and "
+        + "the members are those of the map (docs/internals/decisions/0035-cluster-map.md)"
+    private(set) var tally = Tally()
+    private var maps: [UInt64: ClusterMap] = [:]
+
+    /// A node uses another map than before, or its process has started.
+    mutating func uses(_ map: ClusterMap, _ track: NodeTrack) -> String? {
+        tally.checks += 1
+        if map.number < track.mapNumber, !track.wasDamaged {
+            return "\(track.replica) went from map \(track.mapNumber) back to map \(map.number)"
+        }
+        guard let known = maps.updateValue(map, forKey: map.number), known != map else { return nil }
+        return "\(track.replica) has another map \(map.number) than a node before it: \(map), and not \(known)"
+    }
+}
