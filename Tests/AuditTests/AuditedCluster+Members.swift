@@ -14,6 +14,35 @@ extension AuditedCluster {
         settle()
     }
 
+    /// Logs other members of every shard, given as positions of nodes.
+    func setMembers(voters: [Int], learners: [Int] = [], to chosen: [Int]? = nil) {
+        membership = Membership(voters: voters.map { nodes[$0].log.me }, learners: learners.map { nodes[$0].log.me })
+        logMembership(to: chosen ?? awake)
+    }
+
+    /// A node gets snapshots of all shards and becomes a voter. Then the other one is no member any more.
+    func move(from: Int, to: Int) {
+        let staying = awake.filter { $0 != from }
+        setMembers(voters: awake, learners: [to])
+        for shard in 0...shardCount { snapshot(shard, to: to) }
+        awake.append(to)
+        setMembers(voters: awake)
+        awake = staying + [to]
+        setMembers(voters: awake)
+    }
+
+    /// A node that is no member hears so from the leaders.
+    func remove(_ at: Int) {
+        let node = nodes[at]
+        for shard in node.log.shards {
+            node.log.appendLogStart(
+                shard: shard, index: indexes[Int(shard.rawValue)], term: term, membership: membership)
+            node.settle()
+            node.log.removeCheckpoints(of: shard, ops: &node.ops)
+        }
+        settle()
+    }
+
     /// A node's disk is wiped: another incarnation comes in by a membership change, with snapshots of every shard.
     func replace(_ at: Int) {
         settle()

@@ -13,9 +13,11 @@ import Wire
 final class AuditedCluster {
     private let directory = TemporaryDirectory()
     private var savedFiles: Set<String> = []
-    let topology: ClusterTopology
+    var topology: ClusterTopology
     var membership: Membership
     var nodes: [LogHarness]
+    /// The nodes that have replicas.
+    var awake: [Int]
     let directoryLedger: DirectoryLedger
     private(set) var ledgers: [ShardLedger] = []
     private var sequences: [EntrySequence] = []
@@ -48,17 +50,22 @@ final class AuditedCluster {
     /// The run files of each node, by name.
     var runs: [Int: [String: [UInt8]]] = [:]
 
-    /// - Parameter rounds: that the cluster has worked already; `nil`: it has no participants yet.
+    /// - Parameters:
+    ///   - rounds: that the cluster has worked already; `nil`: it has no participants yet.
+    ///   - voters: only so many nodes have replicas at first.
     init(
         nodes nodeCount: Int = 3, shards: Int = 3, seed: UInt64 = 1, segmentBytes: Int = 256 << 10,
-        participants: Int = 60, rounds: Int? = nil
+        participants: Int = 60, rounds: Int? = nil, voters: Int? = nil
     ) {
-        let topology = ClusterTopology.sample(nodes: nodeCount, shards: shards, replicas: nodeCount, seed: seed)
+        let voters = voters ?? nodeCount
+        var topology = ClusterTopology.sample(nodes: voters, shards: shards, replicas: voters, seed: seed)
+        topology.nodes += (voters..<nodeCount).map { .sample($0 + 1) }
         let cluster = topology.cluster
         self.topology = topology
-        let membership = Membership(voters: (1...nodeCount).map { ReplicaID(UInt32($0)) })
+        let membership = Membership(voters: (1...voters).map { ReplicaID(UInt32($0)) })
         self.membership = membership
-        nodes = membership.voters.map {
+        awake = Array(0..<voters)
+        nodes = (1...nodeCount).map { ReplicaID(UInt32($0)) }.map {
             LogHarness(segmentBytes: segmentBytes, cluster: cluster, me: $0, shards: topology.placements.map(\.shard))
         }
         population = Population.generate(count: participants)
@@ -75,7 +82,7 @@ final class AuditedCluster {
             ledgers.append(ledger)
             sequences.append(ledger.sequence)
         }
-        for node in nodes { node.begin(membership) }
+        for (at, node) in nodes.enumerated() { node.begin(at < voters ? membership : .empty) }
         for shard in 0...shards { noop(ShardID(UInt16(shard))) }
         guard let rounds else { return }
         prepare()
@@ -99,7 +106,7 @@ final class AuditedCluster {
     func append(_ kind: EntryKind, _ payload: Slab, shard: Int, to chosen: [Int]? = nil) {
         indexes[shard] = indexes[shard].next
         let entry = RaftEntry(index: indexes[shard], term: term, kind: kind, payload: payload)
-        for at in chosen ?? Array(nodes.indices) {
+        for at in chosen ?? awake {
             backlog[at][shard].append(entry)
             catchUp(at, shard)
         }
@@ -330,7 +337,7 @@ final class AuditedCluster {
 
     /// Hard states with a commit hint, as replicas write them lazily.
     func hint(_ nodesToo: [Int]? = nil) {
-        for at in nodesToo ?? Array(nodes.indices) {
+        for at in nodesToo ?? awake {
             for shard in indexes.indices {
                 nodes[at].log.appendHardState(
                     HardState(term: term, vote: nil, commit: indexes[shard]), shard: ShardID(UInt16(shard)))
@@ -394,7 +401,7 @@ final class AuditedCluster {
 }
 
 extension LogHarness {
-    func expire(_ retained: [(shard: ShardID, from: LogIndex)]) {
+    func expire(_ retained: [(shard: ShardID, from: LogIndex?)]) {
         events = []
         log.expire(retained: retained, ops: &ops, events: &events)
         settle()

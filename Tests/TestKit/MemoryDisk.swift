@@ -185,10 +185,13 @@ package final class MemoryDisk {
     }
 
     /// Takes a file from another disk, durably.
-    package func put(_ name: FileName, from other: MemoryDisk) {
+    package func put(_ name: FileName, from other: MemoryDisk) { put(name, other.bytes(name)) }
+
+    /// Creates or replaces a file, durably.
+    package func put(_ name: FileName, _ bytes: [UInt8]) {
         files[name] = File()
         durableFiles[name] = files[name]
-        edit(name) { $0 = other.bytes(name) }
+        edit(name) { $0 = bytes }
     }
 
     /// Removes a file durably.

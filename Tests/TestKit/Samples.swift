@@ -57,17 +57,22 @@ extension ReplicaID {
     package init(_ node: UInt32) { self.init(node: NodeID(node), incarnation: Incarnation(1)) }
 }
 
+extension TopologyNode {
+    /// Nodes 1, 4, 7, … share a city.
+    package static func sample(_ n: Int) -> TopologyNode {
+        TopologyNode(
+            id: NodeID(UInt32(n)), city: "city\(n % 3)", dataCentre: "dc", address: "127.77.0.\(n)", port: 7400,
+            adminPort: 7401)
+    }
+}
+
 extension ClusterTopology {
     /// Nodes in three cities; every group is on three of them, or on as many as given.
     package static func sample(
         nodes count: Int = 3, shards: Int = 2, replicas: Int? = nil, seed: UInt64 = 1,
         calendar: ClearingCalendar = ClearingCalendar()
     ) -> ClusterTopology {
-        let nodes = (1...count).map { n in
-            TopologyNode(
-                id: NodeID(UInt32(n)), city: "city\(n % 3)", dataCentre: "dc", address: "127.77.0.\(n)", port: 7400,
-                adminPort: 7401)
-        }
+        let nodes = (1...count).map(TopologyNode.sample)
         let replicas = replicas ?? min(3, count)
         guard let placements = try? Placement.spread(shardCount: shards, replicas: replicas, nodes: nodes) else {
             preconditionFailure("\(replicas) replicas on \(count) nodes")

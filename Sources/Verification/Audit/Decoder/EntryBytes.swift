@@ -4,7 +4,7 @@ import ClearingModel
 struct EntryHead {
     static let size = 64
     /// Also the schema of states.
-    static let schema: UInt16 = 10
+    static let schema: UInt16 = 11
     static let recordSize = 128
 
     var records: Int

@@ -15,7 +15,7 @@ struct LogPosition: Comparable, CustomStringConvertible {
 }
 
 /// The version in the first block of every file.
-let fileVersion: UInt32 = 7
+let fileVersion: UInt32 = 8
 
 extension UnsafeRawBufferPointer {
     /// Whether these bytes begin with an undamaged header of 64 bytes of this kind.
@@ -173,4 +173,6 @@ struct Voters: Equatable {
     }
 
     var quorum: Int { voters.count / 2 + 1 }
+
+    func contains(_ replica: ReplicaID?) -> Bool { (voters + learners).contains { $0 == replica } }
 }

@@ -100,6 +100,21 @@ final class NodeReader {
         segment(number)?.bytes(0, 64)?.withUnsafeBytes { FileHeader(segment: $0) }
     }
 
+    /// The node's cluster map; `nil` if it is missing, damaged or of another cluster.
+    func map() -> MapBytes? {
+        guard let file = file("map"), let bytes = file.bytes(0, min(file.size, 1 << 20)) else { return nil }
+        let map = bytes.withUnsafeBytes { MapBytes(file: $0) }
+        if map == nil { note("\(file.path) is damaged: at its next start, the node gets the map from a peer") }
+        return map?.cluster == cluster ? map : nil
+    }
+
+    /// Whether the node has no replica of a shard: it never had one, or it was removed. Its log then ends at its start,
+    /// where it is no member. Older entries may still be in its segments, but nobody keeps or repairs them.
+    func sleeps(in shard: Int) -> Bool {
+        let log = logs[shard]
+        return log.last == log.startIndex && log.voters(at: log.last)?.contains(replica) == false
+    }
+
     // MARK: - Reading
 
     /// Reads everything that is new since the last call.
@@ -237,7 +252,7 @@ final class NodeReader {
             if !footer.isIncomplete, footer.records != walk.recordCount || footer.tableCRC != walk.tableCRC {
                 findings.problem(
                     "node \(node): the table of \(path(ofSegment: walk.number)) does not match its write batches "
-                        + "(\(footer.records) records, write batches have \(walk.recordCount)): rejoin the node")
+                        + "(\(footer.records) records, write batches have \(walk.recordCount)): wipe the node")
             }
             return
         }

@@ -33,7 +33,8 @@ package enum Auditor {
     /// cluster: it completes the data that the first one needs (see `Replay`).
     ///
     /// - Parameters:
-    ///   - directories: the data directory of each node. The report names missing and unreadable ones.
+    ///   - directories: the data directory of each node, perhaps also of dropped ones. The report names missing and
+    ///     unreadable ones.
     ///   - journal: a journal that `suanpan load` has written.
     ///   - notifications: a journal of subscribers. Together they must have received every payment since the first one.
     ///   - progress: called now and then with a description of the step, and the part of it that is done.
@@ -47,6 +48,10 @@ package enum Auditor {
         let notifications = JournalFile(notifications, findings: findings)
 
         let readers = open(directories, topology, findings)
+        // The room for participants follows from the first placements. Nothing else depends on where replicas are.
+        var topology = topology
+        let first = readers.compactMap { $0.map()?.firstPlacements }.first { $0.count == topology.placements.count }
+        topology.placements = first ?? topology.placements
         let files = FileCache()
         let logs = (0...topology.shardCount).map {
             ShardLog(shard: $0, readers: readers, files: files, findings: findings)
@@ -95,13 +100,13 @@ package enum Auditor {
     private static func open(
         _ paths: [NodeID: String], _ topology: ClusterTopology, _ findings: Findings
     ) -> [NodeReader] {
-        topology.nodes.compactMap { node in
-            guard let directory = paths[node.id] else {
-                findings.note("node \(node.id): its data directory was not given")
+        Set(topology.nodes.map(\.id) + paths.keys).sorted().compactMap { node in
+            guard let directory = paths[node] else {
+                findings.note("node \(node): its data directory was not given")
                 return nil
             }
             let reader = NodeReader(
-                node: node.id, directory: directory, cluster: topology.cluster,
+                node: node, directory: directory, cluster: topology.cluster,
                 shardCount: topology.shardCount, findings: findings)
             return reader.open() ? reader : nil
         }

@@ -80,12 +80,11 @@ struct Histories {
         return Side(living: living, hasQuorum: hasQuorum, rank: (hasQuorum ? 1 : 0, newest.lastTerm, newest.last))
     }
 
-    /// Whether the last membership of any log contains a later incarnation of this replica's node.
+    /// Whether a membership in any log contains a later incarnation of this replica's node.
     private static func isReplaced(_ reader: NodeReader, _ holders: [NodeReader], _ shard: Int) -> Bool {
-        holders.contains { other in
-            let log = other.logs[shard]
-            guard let own = reader.replica, let members = log.voters(at: log.last) else { return false }
-            return (members.voters + members.learners).contains {
+        guard let own = reader.replica else { return false }
+        return holders.flatMap { $0.logs[shard].memberships }.contains { _, members in
+            (members.voters + members.learners).contains {
                 $0.node == own.node && $0.incarnation > own.incarnation
             }
         }

@@ -7,13 +7,15 @@ final class ShardLog: EntrySource {
     private let readers: [NodeReader]
     private let findings: Findings
     private let files: FileCache
-    /// The nodes with records of this shard whose log belongs to the authoritative history (see `Histories`).
+    /// The nodes with a replica of this shard whose log belongs to the authoritative history (see `Histories`).
     private(set) var holders: [NodeReader] = []
     /// For each holder, the last entry that belongs to that history. Later entries come from a partitioned leader;
     /// nobody else has them.
     private var reach: [UInt64] = []
     /// The nodes whose log of this shard contradicts that history.
     private var outsiders: [NodeReader] = []
+    /// The nodes that never had a replica of this shard, or whose replica was removed.
+    private var sleepers: [NodeID] = []
     private var contradiction: String?
     /// Everything up to here is certainly committed.
     private var firm: UInt64 = 0
@@ -23,6 +25,8 @@ final class ShardLog: EntrySource {
     /// snapshot.
     private(set) var base: UInt64 = 0
     private var voters: Voters?
+    /// The index from which `voters` are in force.
+    private var lastChange: UInt64 = 0
     private var readableVoters = 0
     private var lastHolder = 0
 
@@ -48,18 +52,24 @@ final class ShardLog: EntrySource {
     /// an older term on a quorum are replayed too. But a later leader may still have replaced them, so they prove
     /// nothing.
     func update(checkpoints: [CheckpointFile]) {
+        sleepers = readers.filter { $0.sleeps(in: shard) }.map(\.node)
         let checkpoints = checkpoints.filter { Int($0.shard) == shard }
         let committed = { [self] (reader: NodeReader) in
             max(log(reader).vouched, checkpoints.filter { $0.node == reader.node }.map(\.index).max() ?? 0)
         }
-        let histories = Histories(of: readers.filter { $0.logs[shard].hasRecords }, shard: shard, committed: committed)
+        let replicas = readers.filter { log($0).hasRecords && !sleepers.contains($0.node) }
+        let histories = Histories(of: replicas, shard: shard, committed: committed)
         (holders, outsiders, contradiction) = (histories.authoritative, histories.outsiders, histories.contradiction)
         base = lastMissing()
         guard let newest = ReplicaLog.newest(of: histories.living.map(log)) else { return }
-        reach = holders.map { max(committed($0), agreement(log($0), newest)) }
+        voters = newest.voters(at: newest.last)
+        lastChange = newest.memberships.last?.index ?? 0
+        // The log of a former member may end with stray entries that are older than all that the newest log has.
+        reach = holders.map {
+            max(committed($0), voters?.contains($0.replica) == false ? 0 : agreement(log($0), newest))
+        }
         firm = max(firm, holders.map { log($0).hint }.max() ?? 0, checkpoints.filter(counts).map(\.index).max() ?? 0)
         through = max(through, firm)
-        voters = newest.voters(at: newest.last)
         guard let voters else { return }
         let reading = holders.filter { holder in voters.voters.contains { $0 == holder.replica } }
         readableVoters = reading.count
@@ -70,7 +80,9 @@ final class ShardLog: EntrySource {
     }
 
     /// Whether a checkpoint belongs to the authoritative history.
-    func counts(_ checkpoint: CheckpointFile) -> Bool { !outsiders.contains { $0.node == checkpoint.node } }
+    func counts(_ checkpoint: CheckpointFile) -> Bool {
+        !outsiders.contains { $0.node == checkpoint.node } && !sleepers.contains(checkpoint.node)
+    }
 
     /// The last entry that no node needs to have, and that none has: each log ends before it or starts after it. Any
     /// other missing entry is damaged or lost, and the replay stops there.
@@ -118,10 +130,11 @@ final class ShardLog: EntrySource {
                 guard let first, !first.ref.matches(found.ref) else { continue }
                 findings.problem(
                     "\(name), entry \(index): \(first); \(found). It is committed and must not differ: keep both "
-                        + "disks, rejoin the node that is wrong")
+                        + "disks, and give the node that is wrong an empty one")
             }
         }
-        guard let voters, hasQuorum, readableVoters == voters.voters.count else { return }
+        // Until a change of the members is committed, only a quorum of the earlier voters must have the entries.
+        guard let voters, hasQuorum, readableVoters == voters.voters.count, lastChange <= hinted else { return }
         let ends = voters.voters.map { voter in holders.first { $0.replica == voter }.map { log($0).last } ?? 0 }
         let onQuorum = ends.sorted(by: >)[voters.quorum - 1]
         guard onQuorum < hinted else { return }

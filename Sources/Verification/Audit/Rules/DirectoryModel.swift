@@ -33,6 +33,9 @@ final class DirectoryModel {
     /// Pages of this version and of later ones have the secret.
     private var secretSince = UInt64.max
 
+    /// `nil` = the first map, which is in no entry.
+    private var map: MapBytes?
+
     /// The windows do not belong to any version.
     let windows: WindowBook
 
@@ -70,9 +73,19 @@ final class DirectoryModel {
                 if new == .none { throw DecodeError("a secret of zeros") }
                 apply(new, index: index)
             case 18: try windows.apply(body)
+            case 19: apply(try MapBytes(body), index: index)
             default: throw DecodeError("a section of type \(type) in the directory's log")
             }
         }
+    }
+
+    /// A map says where replicas belong, and no outcome depends on that. But some of its parts must never change.
+    private func apply(_ new: MapBytes, index: UInt64) {
+        let old = map ?? new
+        if new.cluster != cluster || new.founding != old.founding || new.firstPlacements != old.firstPlacements {
+            findings.problem("directory, entry \(index): map \(new.number) has changed what must never change")
+        }
+        if new.number > map?.number ?? 1 { map = new }
     }
 
     /// The first secret is final. A leader logs one only if there is none.
@@ -301,7 +314,9 @@ final class DirectoryModel {
                 identifiers.append((id, try reader.text("an identifier")))
             }
         }
+        let body = try reader.take(reader.count("a map's length", atMost: Limits.maximumSectionBytes), "a map")
         try reader.end("a directory's state")
+        map = body.isEmpty ? nil : try MapBytes(body)
         changes = restored
         (version, restoredVersion) = (newest, newest)
         if secret != .none { secretSince = newest }
