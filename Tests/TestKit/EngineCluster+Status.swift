@@ -13,6 +13,9 @@ extension EngineCluster {
 
     package var allGroupsAreLed: Bool { topology.placements.allSatisfy { leader(of: $0.shard) != nil } }
 
+    /// The census of the directory's leader, if there is one.
+    package var census: Census? { leader(of: .directory).flatMap { machine($0).engine?.census } }
+
     package var running: [Machine] { machines.filter { $0.engine?.isRunning == true } }
 
     /// Whether every replica has so many changes of the directory. The secret, which is the first one, does not count.

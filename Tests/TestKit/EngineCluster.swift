@@ -7,9 +7,14 @@ import Wire
 /// Engines on memory disks, joined by byte pipes, in one thread and on a clock that the test moves.
 package final class EngineCluster {
     package final class Machine {
+        /// On an empty disk, it is still the one before.
         package fileprivate(set) var replica: ReplicaID
         package var disk = MemoryDisk()
         package fileprivate(set) var engine: Engine?
+        /// Runs in place of the engine, until the node has an incarnation and a map.
+        package fileprivate(set) var newcomer: Newcomer?
+        /// Whether the next start goes through a `Newcomer`, as that of a real node always does.
+        package var startsAsNewcomer = false
         /// Links by the other node, as connection ids of this engine.
         package fileprivate(set) var links: [NodeID: ConnectionID] = [:]
         /// Clients by connection.
@@ -31,6 +36,27 @@ package final class EngineCluster {
 
         package var node: NodeID { replica.node }
         package func has(_ kind: EngineEvent.Kind) -> Bool { log.contains { $0.kind == kind } }
+
+        fileprivate func opened(_ authority: Authority, dialled: NodeID? = nil, now: MonotonicTime) -> ConnectionID? {
+            engine?.opened(authority: authority, dialled: dialled, now: now) ?? newcomer?.opened(authority: authority)
+        }
+
+        fileprivate func received(_ bytes: [UInt8], on id: ConnectionID, now: MonotonicTime) {
+            bytes.withUnsafeBytes {
+                engine?.received($0, on: id, now: now)
+                newcomer?.received($0, on: id)
+            }
+        }
+
+        fileprivate func closed(_ id: ConnectionID, now: MonotonicTime) {
+            engine?.closed(id, now: now)
+            newcomer?.closed(id)
+        }
+
+        /// Whether its map has the other node, and itself.
+        fileprivate func dials(_ other: Machine) -> Bool {
+            engine.map { !$0.isDropped && $0.map.topology.node(other.node) != nil } ?? false
+        }
     }
 
     /// What happens in the cluster, reported at once.
@@ -46,8 +72,10 @@ package final class EngineCluster {
         case ran
     }
 
+    /// That of the first map.
     package let topology: ClusterTopology
-    package let machines: [Machine]
+    package let firstMap: ClusterMap
+    package private(set) var machines: [Machine]
     package private(set) var now = MonotonicTime(1_000_000_000)
     /// 2026-11-23 12:00 in Beijing.
     package private(set) var wall = WallTime(milliseconds: 1_795_406_400_000)
@@ -64,17 +92,22 @@ package final class EngineCluster {
     package var configure: (inout EngineConfiguration) -> Void
     private let watch: (Event, MonotonicTime) -> Void
 
+    /// - Parameter isFounded: otherwise all nodes wait on empty disks.
     package init(
-        _ topology: ClusterTopology, seed: UInt64 = 1,
+        _ topology: ClusterTopology, seed: UInt64 = 1, isFounded: Bool = true,
         configure: @escaping (inout EngineConfiguration) -> Void = { _ in },
         watch: @escaping (Event, MonotonicTime) -> Void = { _, _ in }
     ) {
         self.topology = topology
+        firstMap = ClusterMap(topology, founding: 1)
         self.seed = seed
         self.configure = configure
         self.watch = watch
         machines = topology.nodes.map { Machine(ReplicaID(node: $0.id, incarnation: Incarnation(1))) }
-        for machine in machines { start(machine.node) }
+        for machine in machines {
+            machine.startsAsNewcomer = !isFounded
+            start(machine.node)
+        }
     }
 
     package func machine(_ node: NodeID) -> Machine { machines[Int(node.rawValue) - 1] }
@@ -83,36 +116,59 @@ package final class EngineCluster {
 
     package func start(_ node: NodeID) {
         let machine = machine(node)
+        if machine.startsAsNewcomer {
+            machine.newcomer = Newcomer(cluster: topology.cluster, node: node)
+            machine.newcomer?.start()
+        } else {
+            startEngine(of: machine, machine.disk.map ?? firstMap)
+        }
+        settle()
+    }
+
+    /// Starts one more node, on an empty disk. No map has it yet.
+    @discardableResult
+    package func addMachine() -> TopologyNode {
+        let node = TopologyNode.sample(machines.count + 1)
+        machines.append(Machine(ReplicaID(node: node.id, incarnation: .zero)))
+        wipe(node.id)
+        start(node.id)
+        return node
+    }
+
+    private func startEngine(of machine: Machine, _ map: ClusterMap) {
         seed += 1
         var random = SeededRandom(seed: seed)
         var configuration = EngineConfiguration(
-            replica: machine.replica, topology: topology, seed: seed, secret: ClusterSecret(using: &random))
+            replica: machine.replica, map: map, seed: seed, secret: ClusterSecret(using: &random))
         configuration.logOptions.segmentBytes = 1 << 20
         configure(&configuration)
         let engine = Engine(configuration: configuration, now: now, wall: wall(of: machine))
         machine.engine = engine
         watch(.started(machine), now)
         engine.start()
-        settle()
     }
 
     /// kill -9: the process is gone, its sockets end without a goodbye, unsynced bytes survive in the page cache.
     package func kill(_ node: NodeID, power: Bool = false) {
         let machine = machine(node)
-        machine.engine = nil
+        (machine.engine, machine.newcomer) = (nil, nil)
         if power { machine.disk.losePower() }
         watch(.ended(machine, powerLost: power), now)
         (machine.heldOperations, machine.delayedOperations) = ([], [])
-        for (other, _) in machine.links { unlink(node, other) }
+        disconnect(machine)
+    }
+
+    private func disconnect(_ machine: Machine) {
+        for (other, _) in machine.links { unlink(machine.node, other) }
         for client in machine.clients.values { client.connection = nil }
         machine.clients = [:]
     }
 
-    /// An empty disk, and the incarnation that such a one comes back with.
+    /// An empty disk. After its start, the node waits for its next incarnation.
     package func wipe(_ node: NodeID) {
         precondition(machine(node).engine == nil, "kill it first")
         machine(node).disk = MemoryDisk()
-        machine(node).replica.incarnation = Incarnation(machine(node).replica.incarnation.rawValue + 1)
+        machine(node).startsAsNewcomer = true
     }
 
     // MARK: - Time
@@ -176,17 +232,29 @@ package final class EngineCluster {
         while moved {
             moved = false
             for machine in machines {
+                if let newcomer = machine.newcomer, turn(newcomer, of: machine) { moved = true }
                 guard let engine = machine.engine else { continue }
                 engine.endIteration(now: now, wall: wall(of: machine))
                 watch(.turned(machine), now)
                 let effects = engine.takeEffects()
                 if !effects.isEmpty { moved = true }
-                carryOut(effects, of: machine, engine)
+                carryOut(effects, of: machine, output: engine.takeOutput)
             }
         }
     }
 
-    private func carryOut(_ effects: EngineEffects, of machine: Machine, _ engine: Engine) {
+    /// Returns whether anything happened.
+    private func turn(_ newcomer: Newcomer, of machine: Machine) -> Bool {
+        let effects = newcomer.takeEffects()
+        carryOut(effects, of: machine, output: newcomer.takeOutput)
+        guard effects.isEmpty, let (replica, map) = newcomer.result else { return !effects.isEmpty }
+        disconnect(machine)
+        (machine.newcomer, machine.replica) = (nil, replica)
+        startEngine(of: machine, map)
+        return true
+    }
+
+    private func carryOut(_ effects: EngineEffects, of machine: Machine, output: (ConnectionID) -> [OutputQueue.Part]) {
         machine.log += effects.events
         if let fatal = effects.fatal {
             // The process ends: whatever else it wanted is not done.
@@ -201,13 +269,13 @@ package final class EngineCluster {
             }
         }
         if !machine.holdsDisk { releaseDisk(machine) }
-        for id in effects.dirty { deliver(engine.takeOutput(id), from: id, of: machine) }
+        for id in effects.dirty { deliver(output(id), from: id, of: machine) }
         for id in effects.close + effects.abort {
             if let (other, _) = machine.links.first(where: { $0.value == id }) {
                 unlink(machine.node, other)
             } else {
                 machine.clients.removeValue(forKey: id)?.connection = nil
-                engine.closed(id, now: now)
+                machine.closed(id, now: now)
             }
         }
     }
@@ -231,6 +299,7 @@ package final class EngineCluster {
             let completion = machine.disk.perform(operation)
             watch(.performed(operation.kind, machine), now)
             machine.engine?.completed(completion, now: now)
+            machine.newcomer?.completed(completion)
         }
     }
 
@@ -245,21 +314,24 @@ package final class EngineCluster {
     private func connectAll() {
         for a in machines {
             for b in machines where a.node < b.node {
-                guard let ea = a.engine, let eb = b.engine, ea.isRunning, eb.isRunning else { continue }
+                guard [a, b].allSatisfy({ $0.engine?.isRunning ?? ($0.newcomer != nil) }) else { continue }
                 guard !partitions.contains([a.node, b.node]) else {
                     unlink(a.node, b.node)
                     continue
                 }
                 guard a.links[b.node] == nil else { continue }
-                a.links[b.node] = ea.opened(authority: Authority(roles: [.node(b.node)]), dialled: nil, now: now)
-                b.links[a.node] = eb.opened(authority: Authority(roles: [.node(a.node)]), dialled: a.node, now: now)
+                let (from, to) = b.dials(a) ? (b, a) : (a, b)
+                // A connection that only one side wants soon ends, and is not tried again at once.
+                guard from.dials(to), to.dials(from) || now.rawValue % 50_000_000 == 0 else { continue }
+                to.links[from.node] = to.opened(Authority(roles: [.node(from.node)]), now: now)
+                from.links[to.node] = from.opened(Authority(roles: [.node(to.node)]), dialled: to.node, now: now)
             }
         }
     }
 
     private func unlink(_ a: NodeID, _ b: NodeID) {
         for (from, to) in [(a, b), (b, a)] {
-            if let id = machine(from).links.removeValue(forKey: to) { machine(from).engine?.closed(id, now: now) }
+            if let id = machine(from).links.removeValue(forKey: to) { machine(from).closed(id, now: now) }
         }
     }
 
@@ -282,16 +354,15 @@ package final class EngineCluster {
             breaks = isBroken ? nil : (other, link.after - bytes.count)
             if isBroken { bytes.removeLast(bytes.count - link.after) }
         }
-        bytes.withUnsafeBytes { self.machine(other).engine?.received($0, on: far, now: now) }
+        self.machine(other).received(bytes, on: far, now: now)
         if isBroken { unlink(machine.node, other) }
     }
 
     /// - Parameter hello: what the client says first; by default what every client does.
     package func connect(_ client: TestClient, to node: NodeID, hello: Hello? = nil) {
-        guard let engine = machine(node).engine else { return }
         // A test that plays a node takes the place of that node's link. Only a connection of the larger id does so.
         let dialled = client.authority.node.flatMap { $0 < node ? $0 : nil }
-        let id = engine.opened(authority: client.authority, dialled: dialled, now: now)
+        guard let id = machine(node).opened(client.authority, dialled: dialled, now: now) else { return }
         machine(node).clients[id] = client
         client.connection = (node, id)
         var writer = WireWriter()
@@ -301,6 +372,6 @@ package final class EngineCluster {
 
     package func send(_ bytes: [UInt8], from client: TestClient) {
         guard let (node, id) = client.connection else { return }
-        bytes.withUnsafeBytes { machine(node).engine?.received($0, on: id, now: now) }
+        machine(node).received(bytes, on: id, now: now)
     }
 }

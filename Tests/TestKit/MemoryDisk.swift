@@ -131,6 +131,9 @@ package final class MemoryDisk {
     /// The bytes of a file without a copy. The file owns them, so they are valid until it changes.
     package func contents(_ name: FileName) -> UnsafeRawBufferPointer? { files[name]?.bytes.withUnsafeBytes { $0 } }
 
+    /// What the file `map` has; `nil` if it is missing or damaged.
+    package var map: ClusterMap? { contents(.map).flatMap { MapFile($0)?.map } }
+
     /// The contents of this moment, to be put back later: a disk that forgets.
     package func copy() -> MemoryDisk {
         let copy = MemoryDisk()

@@ -199,16 +199,21 @@ package final class Scenario {
     /// Sends a command to the leader of a group.
     package func operate(_ operation: Operation, shard: ShardID) { perform(OperateRequest(operation), shard) }
 
-    /// Puts a machine with an empty disk in the place of its old replicas, and waits until it votes in every group.
-    package func replaceReplicas(
+    /// Waits until a machine that has started on an empty disk votes in all its groups.
+    package func awaitVotes(
         of machine: EngineCluster.Machine, sourceLocation: SourceLocation = #_sourceLocation
     ) throws {
-        cluster.link()
-        let shards = cluster.topology.placements.map(\.shard)
-        for shard in shards { operate(.replaceReplica(shard: shard, with: machine.replica), shard: shard) }
         try cluster.require(
-            shards.allSatisfy { cluster.isVoter(machine.replica, of: $0) } && cluster.isLevel, within: 60_000,
-            sourceLocation: sourceLocation)
+            machine.engine?.map.shards(of: machine.node).allSatisfy { cluster.isVoter(machine.replica, of: $0) } == true
+                && cluster.isLevel, within: 60_000, sourceLocation: sourceLocation)
+    }
+
+    /// Changes the map, and repeats the request until there is a reply.
+    ///
+    /// - Parameter edits: of the map that the operator has seen; by default of the newest one.
+    package func edit(_ edit: MapEdit, after edits: UInt64? = nil) -> MapEditReply? {
+        let newest = cluster.running.compactMap { $0.engine?.map.edits }.max() ?? 0
+        return reply(to: MapEditRequest(edit, after: edits ?? newest), from: .directory)
     }
 
     package func change(_ changes: [DirectoryChange]) { perform(DirectoryChangeRequest(changes: changes), .directory) }

@@ -75,7 +75,8 @@ struct ClientMessageTests {
             #expect(throws: WireError.self) { try Self.decode(M.self, whole + [0]) }
         }
         // A map cut at each of its 16 thousand bytes would take long and show nothing new. A node's texts fill their frames.
-        for message in Samples.all where Self.body(message).count < 1_000 && !(message is NodeReply || message is NodeRequest) { check(message) }
+        for message in Samples.all
+        where Self.body(message).count < 1_000 && !(message is NodeReply || message is NodeRequest) { check(message) }
     }
 
     @Test("garbage is refused or read, never a trap", arguments: UInt64(1)...40)

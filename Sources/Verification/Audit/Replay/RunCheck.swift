@@ -59,7 +59,8 @@ final class RunCheck {
             : model.compare(run, bytes: file.size, read: read) { run.hasSlots ? takeSlot($0) : takeRow($0, of: run) }
         findings.report.runsChecked += 1
         func problem(_ text: String) {
-            findings.problem("\(file.path): \(text). Its checksums are right: keep the disk, and replace it by an empty one")
+            findings.problem(
+                "\(file.path): \(text). Its checksums are right: keep the disk, and replace it by an empty one")
         }
         if let fault = blocks.fault { problem(fault) }
         if blocks.damaged > 0 {
