@@ -20,6 +20,16 @@ tests:
       - {series: 'suanpan_limit_fill_ratio{node="1", limit="query_ids"}', values: 0.81+0x250}
       - {series: 'up{cluster="0123456789abcdef0123456789abcdef", node="3"}', values: 0+0x250}
       - {series: 'suanpan_shard_not_voting{node="1", shard="1"}', values: 1+0x250}
+      # Node 3 is dead. In another cluster a move is blocked, and in a third one a learner copies nothing.
+      - {series: 'suanpan_node_state{cluster="0123456789abcdef0123456789abcdef", member="3", state="dead"}',
+        values: 1+0x250}
+      - {series: 'suanpan_stranded_replicas{node="1", member="3"}', values: 2+0x250}
+      - {series: 'suanpan_move_blockers{node="1"}', values: 1+0x250}
+      - {series: 'suanpan_move_blockers{cluster="2", node="1"}', values: 1+0x250}
+      - {series: 'suanpan_shard_learner{cluster="3", node="4", shard="1"}', values: 1+0x250}
+      - {series: 'suanpan_move_progress_ratio{cluster="3", node="1", shard="1", member="4"}', values: 0.5+0.0001x250}
+      - {series: 'suanpan_map_number{node="1"}', values: 5+0x250}
+      - {series: 'suanpan_map_number{node="2"}', values: 4+0x250}
       - {series: 'suanpan_clock_offset_seconds{node="1"}', values: -0.3+0x250}
       - {series: 'suanpan_clock_jump_seconds{node="2"}', values: 3600+0x250}
       - {series: 'suanpan_certificate_expiry_seconds{node="1"}', values: 2591999+0x250}
@@ -74,6 +84,7 @@ tests:
           - {labels: '{alertname="SuanpanOverloaded"}', value: 1}
           - {labels: '{alertname="SuanpanLimitFull"}', value: 1}
           - {labels: '{alertname="SuanpanNodeDown"}', value: 1}
+          - {labels: '{alertname="SuanpanNodeIrreplaceable"}', value: 1}
           - {labels: '{alertname="SuanpanClockSkew"}', value: 2}
           - {labels: '{alertname="SuanpanDiskFull"}', value: 1}
           - {labels: '{alertname="SuanpanDiskSlow"}', value: 2}
@@ -97,6 +108,8 @@ tests:
         eval_time: 11m
         exp_samples:
           - {labels: '{alertname="SuanpanReplicaNotVoting"}', value: 1}
+          - {labels: '{alertname="SuanpanMoveStuck"}', value: 2}
+          - {labels: '{alertname="SuanpanMapStale"}', value: 1}
           - {labels: '{alertname="SuanpanFaultActive"}', value: 1}
           - {labels: '{alertname="SuanpanEntriesMissing"}', value: 2}
           - {labels: '{alertname="SuanpanVersionMismatch"}', value: 1}
@@ -157,6 +170,34 @@ tests:
       - {series: 'suanpan_ids_decided_twice_total{node="1"}', values: 0+0x480}
       # An upgrade.
       - {series: 'suanpan_build_info{node="1", version="0.0.0"}', values: 1+0x30 stale}
+    promql_expr_test:
+      - expr: last_over_time(ALERTS{alertstate="firing"}[2h])
+        eval_time: 2h
+        exp_samples: []
+
+  # Node 4 takes over from node 3, which is decommissioned and then switched off. No alert fires in two hours.
+  - interval: 15s
+    input_series:
+      - {series: 'up{cluster="0123456789abcdef0123456789abcdef", node="3"}', values: 1+0x160 0+0x320}
+      - {series: 'suanpan_node_state{cluster="0123456789abcdef0123456789abcdef", member="3", state="leaving"}',
+        values: 1+0x200 stale}
+      - {series: 'suanpan_node_state{cluster="0123456789abcdef0123456789abcdef", member="3", state="dropped"}',
+        values: _x201 1+0x280}
+      - {series: 'suanpan_disk_free_bytes{node="3"}', values: 300000000000-20000000x160 stale}
+      - {series: 'suanpan_shard_leader{node="3", shard="1"}', values: 1+0x150 stale}
+      - {series: 'suanpan_shard_leader{node="1", shard="1"}', values: 0+0x150 1+0x330}
+      # It waits a moment for node 4, which then copies runs for 25 minutes, and old entries for 25 more.
+      - {series: 'suanpan_move_blockers{node="1"}', values: 1+0x4 0+0x476}
+      - {series: 'suanpan_shard_learner{node="4", shard="1"}', values: 1+0x200 0+0x280}
+      - {series: 'suanpan_run_fetched_bytes_total{node="4"}', values: 0+1000x100 100000+0x380}
+      - {series: 'suanpan_shard_missing_run_records{node="4", shard="1"}', values: 0 9900-100x99 0+0x380}
+      - {series: 'suanpan_shard_missing_run_records{node="1", shard="1"}', values: 0+0x480}
+      - {series: 'suanpan_move_progress_ratio{node="1", shard="1", member="4"}', values: 0+0x100 0.01+0.01x99 stale}
+      - {series: 'suanpan_shard_missing_entries{node="4", shard="1"}', values: 9000+0x100 8910-90x99 0+0x280}
+      - {series: 'suanpan_disk_free_bytes{node="4"}', values: 300000000000-500000000x200 200000000000+0x280}
+      # Node 4 is always scraped before it has the next map.
+      - {series: 'suanpan_map_number{node="1"}', values: 2+1x200 202+0x280}
+      - {series: 'suanpan_map_number{node="4"}', values: 1+1x200 202+0x280}
     promql_expr_test:
       - expr: last_over_time(ALERTS{alertstate="firing"}[2h])
         eval_time: 2h

@@ -22,6 +22,10 @@ struct MeterTests {
         }
         #expect(samples.contains { $0.hasPrefix("suanpan_commit_seconds_count ") && !$0.hasSuffix(" 0") })
         let silent = Engine.meters.map(\.metric.name).filter { name in !samples.contains { $0.hasPrefix(name) } }
-        #expect(Set(silent).isSubset(of: ["suanpan_clock_offset_seconds", "suanpan_shard_blocked"]))
+        let rare = [
+            "suanpan_clock_offset_seconds", "suanpan_shard_blocked", "suanpan_node_state",
+            "suanpan_move_progress_ratio", "suanpan_stranded_replicas",
+        ]
+        #expect(Set(silent).isSubset(of: rare))
     }
 }

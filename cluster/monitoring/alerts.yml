@@ -32,7 +32,7 @@ groups:
           runbook: "docs/operating/runbook.md#an-id-was-decided-twice"
       # no running replica of a shard is whole
       - alert: SuanpanRunsMissing
-        expr: "min by (cluster, shard) (suanpan_shard_missing_run_records) > 0"
+        expr: "min by (cluster, shard) (suanpan_shard_missing_run_records unless suanpan_shard_learner == 1) > 0"
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -157,10 +157,11 @@ groups:
           summary: "Clients use over 80% of the limit {{ $labels.limit }} of node {{ $labels.node }}."
           remedy: "Look the limit up in docs/reference/files.md#client-limits"
           runbook: "docs/reference/files.md#client-limits"
-      # scraping a node fails
+      # scraping a node fails, and nobody has decommissioned it
       - alert: SuanpanNodeDown
         # The id of a cluster has 32 digits. It finds the nodes in a job of any name.
-        expr: "up{cluster=~'[0-9a-f]{32}', gateway=''} == 0"
+        expr: "up{cluster=~'[0-9a-f]{32}', gateway=''} == 0 unless on (cluster, node) label_replace(group by (cluster,
+          member) (suanpan_node_state{state=~'leaving|dropped'}), 'node', '$1', 'member', '(.*)')"
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -168,6 +169,38 @@ groups:
           remedy: "<%#isHere%>Start it: suanpan cluster restart {{ $labels.node }}<%dir%><%/isHere%><%^isHere%>Start it,
             on its machine: systemctl restart suanpan-node@{{ $labels.node }}<%/isHere%>"
           runbook: "docs/operating/runbook.md#a-node-is-stopped"
+      # no other node can take the replicas of a dead node
+      - alert: SuanpanNodeIrreplaceable
+        expr: "max by (cluster, member) (suanpan_stranded_replicas) > 0"
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.member }} is dead, and no other node can take {{ $value }} of its replicas."
+          remedy: "Start it, or add a node in its city: suanpan cluster add-node --city CITY<%dir%>"
+          runbook: "docs/operating/monitoring.md#when-nodes-come-and-go"
+      # a move, a decommission or a rebalance is blocked, or a learner copies nothing
+      - alert: SuanpanMoveStuck
+        # A dead node that nobody can replace has its own alert.
+        expr: "group by (cluster) (suanpan_move_blockers > 0 unless on (cluster) suanpan_stranded_replicas > 0 or
+          suanpan_shard_learner == 1 unless on (cluster, shard) delta(suanpan_move_progress_ratio[1m]) > 0.001 unless on
+          (cluster, node) rate(suanpan_run_fetched_bytes_total[1m]) > 0)"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A move, a decommission or a rebalance makes no progress."
+          remedy: "See why it waits: suanpan cluster status<%dir%>"
+          runbook: "docs/operating/monitoring.md#when-nodes-come-and-go"
+      # a node does not get the newest map
+      - alert: SuanpanMapStale
+        # While replicas move, the number rises so often that some node may be behind in every scrape.
+        expr: "suanpan_map_number < on (cluster) group_left max by (cluster) (suanpan_map_number) unless
+          changes(suanpan_map_number[1m]) > 0"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} still uses map {{ $value }}, and other nodes have a newer one."
+          remedy: "Check that it reaches the other nodes, and can write to its disk. Stop it if it was decommissioned."
+          runbook: "docs/operating/monitoring.md#when-nodes-come-and-go"
       # a replica is not voting
       - alert: SuanpanReplicaNotVoting
         expr: "count by (cluster, node) (suanpan_shard_not_voting == 1)"
@@ -225,7 +258,9 @@ groups:
           runbook: "docs/reference/metrics.md#alerts"
       # a disk will be full within 3 days
       - alert: SuanpanDiskFillingUp
-        expr: "predict_linear(suanpan_disk_free_bytes[1d], 3 * 86400) < 2^30"
+        # Not of a node that is gone. And a replica that has arrived in the last day is no trend.
+        expr: "predict_linear(suanpan_disk_free_bytes[1d], 3 * 86400) < 2^30 and suanpan_disk_free_bytes unless on
+          (cluster, node) max_over_time(suanpan_shard_learner[1d]) == 1"
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -244,9 +279,10 @@ groups:
           runbook: "docs/reference/metrics.md#alerts"
       # a backfill, or the fetching of runs, makes no progress
       - alert: SuanpanEntriesMissing
-        expr: "sum by (cluster, node) (suanpan_shard_missing_entries) > 0 and sum by (cluster, node)
-          (delta(suanpan_shard_missing_entries[10m])) >= 0 or sum by (cluster, node) (suanpan_shard_missing_run_records)
-          > 0 and sum by (cluster, node) (delta(suanpan_shard_missing_run_records[10m])) >= 0"
+        expr: "sum by (cluster, node) (suanpan_shard_missing_entries unless suanpan_shard_learner == 1) > 0 and sum by
+          (cluster, node) (delta(suanpan_shard_missing_entries[10m])) >= 0 or sum by (cluster, node)
+          (suanpan_shard_missing_run_records unless suanpan_shard_learner == 1) > 0 and sum by (cluster, node)
+          (delta(suanpan_shard_missing_run_records[10m])) >= 0"
         for: 10m
         labels: {severity: warning}
         annotations:

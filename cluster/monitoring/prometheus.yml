@@ -5,6 +5,13 @@ global:
 rule_files: [alerts.yml]
 scrape_configs:
   - job_name: suanpan
+    # <%#isLocal%>
+    # The workspace rewrites this file when nodes and gateways come and go.
+    file_sd_configs:
+      - files: ["<%targetFile%>"]
+    # <%/isLocal%>
+    # <%^isLocal%>
+    # Generate this file anew when you have added or decommissioned a node.
     static_configs:
       # <%#nodes%>
       - targets: ["<%#targets%><%.%><%/targets%>"]
@@ -14,9 +21,4 @@ scrape_configs:
           city: "<%labels.city%>"
           data_centre: "<%labels.data_centre%>"
       # <%/nodes%>
-      # <%#gateways%>
-      - targets: ["<%#targets%><%.%><%/targets%>"]
-        labels:
-          cluster: "<%labels.cluster%>"
-          gateway: "<%labels.gateway%>"
-      # <%/gateways%>
+    # <%/isLocal%>

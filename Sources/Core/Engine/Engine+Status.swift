@@ -3,6 +3,9 @@ import Wire
 
 /// Reports the state of this node and of every group.
 extension Engine {
+    static let learning = NodeStatus.NotVoting(
+        "it is a learner, and is catching up", do: "wait until it has all entries")
+
     /// How long a replica may be without a leader before it is reported as partitioned. An election takes a second or
     /// two.
     private static let electionWait = MonotonicTime.Span.seconds(4)
@@ -38,9 +41,7 @@ extension Engine {
         if !group.raft.membership.contains(me), me.incarnation < map.incarnation(of: me.node) {
             return NodeStatus.NotVoting("another disk has replaced this one", do: anew)
         }
-        if group.part == .learner {
-            return NodeStatus.NotVoting("it is a learner, and is catching up", do: "wait until it has all entries")
-        }
+        if group.part == .learner { return Self.learning }
         if group.lacksState {
             return NodeStatus.NotVoting("its checkpoints are damaged", do: "wait until the leader has sent a snapshot")
         }

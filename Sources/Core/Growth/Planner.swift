@@ -95,8 +95,7 @@ package struct Planner {
             progress.blocker.map { "\(progress.move.shard.name) waits: \($0)" }
         }
         for node in census.dead + map.leaving.filter({ !census.dead.contains($0) }) {
-            guard let shard = map.shards(of: node).first(where: { targets(for: $0, from: node).isEmpty })
-            else { continue }
+            guard let shard = stranded(on: node).first else { continue }
             found.append("\(shard.name) cannot leave node \(node): \(lack(of: shard, from: node))")
         }
         guard map.wantsRebalance || !map.leaving.isEmpty else { return found }
@@ -104,6 +103,11 @@ package struct Planner {
             found.append("\(ShardID(UInt16(leaderless)).name) has no leader")
         }
         return found + (map.wantsRebalance ? absent.map { "the rebalance waits for node \($0)" } : [])
+    }
+
+    /// The shards of a node that no other node can take.
+    package func stranded(on node: NodeID) -> [ShardID] {
+        map.shards(of: node).filter { targets(for: $0, from: node).isEmpty }
     }
 
     /// The nodes that are neither connected nor dead yet. One that was just added is among them.

@@ -6,6 +6,8 @@ import Meters
 extension ClearingNode {
     func metrics() -> MetricsText {
         var page = MetricsText()
+        // A node that has left the cluster must raise no alert.
+        guard !engine.isDropped else { return page }
         page.add(Self.meters, of: self)
         page.add(Engine.meters, of: engine)
         return page

@@ -1,4 +1,5 @@
 import ClearingModel
+import Growth
 import Meters
 import Wire
 
@@ -178,6 +179,48 @@ extension Engine {
                 $1.clearing?.ledger.horizon.rawValue
             },
 
+            // The map
+            Meter("suanpan_map_number", "The number of the map that this node uses.", \.map.number),
+            Meter("suanpan_replicas_wanted", "Replicas that the map wants on this node.") {
+                $0.map.shards(of: $0.me.node).count
+            },
+            Meter("suanpan_replicas_held", "Replicas that this node has, learners included.", \.groups.all.count),
+            .ofShard("suanpan_shard_learner", "1 where this replica is a learner.") { $0.isLearner($1) ? 1 : 0 },
+            Meter(
+                "suanpan_node_state",
+                "1 for each node that is leaving, dropped or dead. Only the directory's leader names dead ones.",
+                by: ["member", "state"]
+            ) { engine, page in
+                let map = engine.map
+                for node in map.leaving { page.add(1, "\(node)", "leaving") }
+                for node in map.incarnations.map(\.node) where map.topology.node(node) == nil {
+                    page.add(1, "\(node)", "dropped")
+                }
+                for node in engine.deadNodes { page.add(1, "\(node)", "dead") }
+            },
+            Meter(
+                "suanpan_move_progress_ratio",
+                "For each move: the share of the log that the new replica has. Only the directory's leader has it.",
+                by: ["shard", "member"]
+            ) { engine, page in
+                for one in engine.plannedCensus?.moves ?? [] {
+                    page.add(one.share, "\(one.move.shard)", "\(one.move.to)")
+                }
+            },
+            Meter(
+                "suanpan_move_blockers",
+                "Reasons why moves, a decommission or a rebalance wait. Only the directory's leader has it."
+            ) { $0.plannedCensus.map { Planner($0).blockers.count } },
+            Meter(
+                "suanpan_stranded_replicas",
+                "For each dead node: its replicas that no other node can take. Only the directory's leader has it.",
+                by: ["member"]
+            ) { engine, page in
+                guard !engine.deadNodes.isEmpty else { return }
+                let planner = Planner(engine.census)
+                for node in engine.deadNodes { page.add(planner.stranded(on: node).count, "\(node)") }
+            },
+
             // Shards
             Meter("suanpan_elections_won_total", "Times a replica of this node became leader.", \.metrics.elections),
             .histogram(
@@ -214,11 +257,16 @@ extension Engine {
                 "suanpan_shard_missing_entries",
                 "Entries of retained days that this node's log lacks: being backfilled."
             ) { $1.clearing?.missingEntries ?? 0 },
+            .ofShard("suanpan_shard_unavailable_entries", "The missing entries, if no peer has sent them on request.") {
+                $1.clearing.map { $0.hasTriedBackfill ? $0.missingEntries : 0 }
+            },
             .ofShard(
                 "suanpan_shard_damaged_entries", "Entries of this node's log that cannot be read back: being repaired."
             ) { $0.damagedEntries($1) },
-            .ofShard("suanpan_shard_not_voting", "1 where this replica is not voting; /healthz says why.") {
-                $0.notVoting($1.shard) == nil ? 0 : 1
+            .ofShard(
+                "suanpan_shard_not_voting", "1 where this replica is not voting, and is no learner; /healthz says why."
+            ) {
+                $0.notVoting($1.shard) == nil || $0.isLearner($1) ? 0 : 1
             },
             .ofShard(
                 "suanpan_shard_ledger_time_ahead_seconds",
@@ -253,6 +301,12 @@ extension Engine {
             },
         ]
     }
+
+    /// `nil` unless this node leads the directory. So the cluster has each move once.
+    private var plannedCensus: Census? { groups[.directory]?.isReady == true ? census : nil }
+
+    /// A replica that is no voter for a worse reason does not count.
+    private func isLearner(_ group: Group) -> Bool { notVoting(group.shard) == Self.learning }
 
     private static func letters(_ currency: UInt16) -> String {
         CurrencyCode(number: currency)?.letters ?? "\(currency)"

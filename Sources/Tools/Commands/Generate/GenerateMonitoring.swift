@@ -8,18 +8,21 @@ struct GeneratePrometheus: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "prometheus", abstract: "Write prometheus.yml, which scrapes all nodes.",
         discussion: """
+            For a local cluster, the targets follow the nodes. Otherwise write the file anew when nodes come or go.
+
             Example:
               suanpan cluster generate prometheus
             """)
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
-        let topology = try options.read()
-        let targets = topology.metricTargets(isHere: topology.isOneMachine)
-        // Only its own machine reaches the admin port of a gateway.
-        let isLocal = topology.isOneMachine && options.workspace.hasCluster
-        let gateways = isLocal ? try options.workspace.gatewayTargets(of: topology) : []
-        let file = GeneratedFile(template: "monitoring/prometheus.yml", ["nodes": targets, "gateways": gateways])
+        let (topology, workspace) = (try options.read(), options.workspace)
+        let file = GeneratedFile(
+            template: "monitoring/prometheus.yml",
+            [
+                "isLocal": topology.isOneMachine && workspace.hasCluster, "targetFile": workspace.targetFile,
+                "nodes": topology.metricTargets(isHere: topology.isOneMachine),
+            ])
         try options.write([file], folder: "monitoring")
     }
 }

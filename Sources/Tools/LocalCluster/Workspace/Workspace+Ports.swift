@@ -94,7 +94,7 @@ extension Workspace {
         try FileStore.replace(targetFile, with: JSON.text(targets) + "\n")
     }
 
-    package func gatewayTargets(of topology: ClusterTopology) throws(LaunchError) -> [MetricTarget] {
+    private func gatewayTargets(of topology: ClusterTopology) throws(LaunchError) -> [MetricTarget] {
         var targets = try zip(supervisedGateways(), state().gateways).map { ("\($0)", "127.0.0.1:\($1.admin)") }
         if let cards = try cards() { targets.append((Child.cardLink.name, "\(Self.cardHost):\(cards.admin)")) }
         return targets.map { name, address in

@@ -35,7 +35,7 @@ package struct Workspace: Hashable, Sendable {
     package func logFile(of name: String) -> String { "\(logDirectory)/\(name).log" }
     package var bankLog: String { logFile(of: Child.banks().name) }
     package var agreementFile: String { "\(root)/agreements.csv" }
-    var targetFile: String { "\(root)/prometheus-targets.json" }
+    package var targetFile: String { "\(root)/prometheus-targets.json" }
     var lockFile: String { "\(root)/cluster.lock" }
 
     /// While a supervisor serves a command: the root of that command's default workspace.
