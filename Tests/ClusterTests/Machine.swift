@@ -33,7 +33,8 @@ extension LocalCluster {
     ///   - keys: more keys of each node in the topology file.
     ///   - participants: how many get certificates, as far as they send payments.
     static func forOtherMachines(
-        address: (Int) -> String = { "198.51.100.\($0)" }, keys: String = "", participants: Int = 0
+        address: (Int) -> String = { "198.51.100.\($0)" }, keys: String = "", participants: Int = 0,
+        flags: [String] = []
     ) throws -> LocalCluster {
         let cluster = try LocalCluster(ownNetwork: true)
         let nodes = zip(1...3, ["A", "A", "B"]).map { node, centre in
@@ -41,7 +42,7 @@ extension LocalCluster {
         }
         let text = "version: 1\nshards: 2\nreplicas: 3\nnodes:\n" + nodes.joined()
         let file = try cluster.file("plan.yaml", text)
-        try cluster.mustRun(["cluster", "create", "--topology", file, "--participants", "\(participants)"])
+        try cluster.mustRun(["cluster", "create", "--topology", file, "--participants", "\(participants)"] + flags)
         return cluster
     }
 

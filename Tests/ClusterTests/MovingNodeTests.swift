@@ -83,15 +83,18 @@ extension RealProcesses {
 /// cluster's commands.
 ///
 /// All of it belongs to the namespaces of the cluster and of the nodes, so it ends with their processes.
-private final class Machines {
+final class Machines {
     private let cluster: LocalCluster
+    private let hasServiceManager: Bool
     private let hosts: String
     private var nodes: [Child] = []
     /// TEST-NET-1 (RFC 5737): nobody's.
     private var addresses = [1: "192.0.2.1", 2: "192.0.2.2", 3: "192.0.2.3"]
 
-    init(of cluster: LocalCluster) throws {
+    /// - Parameter hasServiceManager: whether a node that ends starts again. Then no signal reaches the nodes.
+    init(of cluster: LocalCluster, hasServiceManager: Bool = false) throws {
         self.cluster = cluster
+        self.hasServiceManager = hasServiceManager
         hosts = try cluster.file("hosts", "")
         try writeHosts()
         try run("mount", "--bind", hosts, "/etc/hosts")
@@ -104,9 +107,11 @@ private final class Machines {
 
     private func start(_ node: Int) throws {
         // The admin port needs the loopback address.
-        let command = "ip link set lo up && exec \"$0\" node --config \"$1\""
+        let program = "\"$0\" node --config \"$1\""
+        let command = "ip link set lo up && " + (hasServiceManager ? "while :; do \(program); sleep 1; done" : "exec \(program)")
+        let unshare = ["unshare", "--net"] + (hasServiceManager ? ["--pid", "--kill-child", "--mount-proc"] : [])
         let file = "\(cluster.directory)/node-\(node)/node.yaml"
-        let child = try cluster.launch(["unshare", "--net", "sh", "-c", command, LocalCluster.binary(), file])
+        let child = try cluster.launch(unshare + ["sh", "-c", command, LocalCluster.binary(), file])
         nodes.append(child)
         try eventually("node \(node) listens") {
             guard child.isRunning else { throw Failure("\(try child.wait())") }
@@ -188,7 +193,7 @@ private final class Machines {
 
 extension LocalCluster {
     /// Adds the generated participants. For nodes on this machine, `cluster up` does it.
-    fileprivate func importGenerated(count: Int) throws {
+    func importGenerated(count: Int) throws {
         let population = Population.generate(count: count)
         let participants = population.participants.map { "\($0.id),\($0.kind),CNY,\($0.netDebitCap)\n" }
         let permissions = population.permissions.map {

@@ -1,8 +1,11 @@
+import ClearingModel
 import Foundation
+import SuanpanClient
+import TLS
 import Testing
 import Wire
 
-/// Nodes that break themselves as their `faults.json` says, and cities that are far apart.
+/// Nodes that break themselves when an operator asks for it, and cities that are far apart.
 extension RealProcesses {
     @Test func aNodeStaysPartitionedWhenItStartsAgain() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 1, "--allow-faults")
@@ -21,37 +24,45 @@ extension RealProcesses {
         let status = try cluster.run("cluster", "status")
         #expect(status.code != 0 && !status.out.contains("healthy"), "\(status)")
 
-        // A file that cannot be read changes nothing.
-        try cluster.setFaults("{", of: 3)
-        try eventually("node 3 complains") { cluster.log(of: 3).contains("event=faults_unreadable") }
-        try cluster.awaitPeers([], of: 3, revision: 1)
-        try cluster.setFaults(NodeFaults(), of: 3)
         try cluster.mustRun(["cluster", "heal"])
-        try cluster.awaitPeers([1, 2], of: 3, revision: 0)
+        try cluster.awaitPeers([1, 2], of: 3, revision: 2)
     }
 
-    @Test func clientsThatArePartitionedFromANode() throws {
+    @Test func aPartitionOfClientsSparesOperatorsAndEndsByItself() async throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1", "--allow-faults")
         defer { cluster.end() }
         var faults = NodeFaults()
-        faults.revision = 1
+        faults.revision = 2
         faults.areClientsPartitioned = true
-        try cluster.setFaults(faults, of: 1)
-        try cluster.awaitPeers([], of: 1, revision: 1)
-        let submission = try cluster.start(["pay", "--json"] + Payment(sequence: 1).arguments)
+        var lease = FaultLease(faults, owner: 1)
+        try await cluster.send(lease)
+        let submission = try cluster.start(["pay", "--json", "--timeout", "60s"] + Payment(sequence: 1).arguments)
         try eventually("the node holds what the client sends") { try cluster.faults(of: 1)?.delayedBytes ?? 0 > 0 }
         #expect(submission.isRunning, "\(submission.out)\(submission.error)")
-        try cluster.setFaults(NodeFaults(), of: 1)
+
+        // Neither another operator nor an old request ends it.
+        try await cluster.send(lease)
+        let other = await #expect(throws: ClientError.self) { try await cluster.send(FaultLease(NodeFaults(), owner: 2)) }
+        #expect(other?.description.contains("another command injects faults now") == true)
+        try await cluster.send(FaultLease(NodeFaults(), owner: 1))
+        #expect(try cluster.faults(of: 1)?.revision == 2)
+
+        lease.milliseconds = 100
+        try await cluster.send(lease)
         let outcome = try submission.wait()
         #expect(outcome.code == 0, "\(outcome)")
+        try await cluster.send(FaultLease(NodeFaults(), owner: 2))
     }
 
-    @Test func aNodeThatTakesNoFaults() throws {
+    @Test func aNodeThatTakesNoFaults() async throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
-        var faults = NodeFaults()
-        faults.areClientsPartitioned = true
-        try cluster.setFaults(faults, of: 1)
+        for subject in [NodeRequest.Subject.fault, .crash] {
+            let error = await #expect(throws: ClientError.self) { try await cluster.send(subject) }
+            #expect(error?.description.contains("fault injection is disabled") == true)
+        }
+        let regulator = await #expect(throws: ClientError.self) { try await cluster.send(.events, as: "regulator") }
+        #expect(regulator?.description.contains("only an operator") == true)
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
         #expect(try cluster.faults(of: 1) == nil)
     }
@@ -93,15 +104,17 @@ extension RealProcesses {
 }
 
 extension LocalCluster {
-    /// Writes a node's `faults.json`, and signals the node.
-    fileprivate func setFaults(_ faults: NodeFaults, of node: Int) throws {
-        try setFaults(String(decoding: JSONEncoder().encode(faults), as: UTF8.self), of: node)
+    fileprivate func send(_ lease: FaultLease) async throws {
+        try await send(.fault, String(decoding: JSONEncoder().encode(lease), as: UTF8.self))
     }
 
-    fileprivate func setFaults(_ text: String, of node: Int) throws {
-        try text.write(toFile: "\(path)/node-\(node)/faults.json", atomically: true, encoding: .utf8)
-        guard let pid = try self.node(node).pid else { throw Failure("node \(node) does not run") }
-        Foundation.kill(pid, SIGUSR1)
+    /// Sends a request to node 1.
+    fileprivate func send(_ subject: NodeRequest.Subject, _ argument: String = "", as name: String = "operator") async throws {
+        let files = ["ca.pem", "\(name).pem", "\(name).key"].map { Array(text("certificates/\($0)").utf8) }
+        let credentials = TLSCredentials(authorityPEM: files[0], certificatePEM: files[1], keyPEM: files[2], revokedPEM: nil)
+        let (listener, cluster) = (try node(1).listener, try #require(report(of: node(1)).flatMap { ClusterID($0.cluster) }))
+        _ = try await NodeRequest(subject, argument, to: NodeID(1))
+            .sendOnce(to: listener.address, port: Int(listener.port), of: cluster, credentials, timeout: .seconds(10))
     }
 
     fileprivate func faults(of node: Int) throws -> NodeFaultReport? { try report(of: self.node(node))?.faults }

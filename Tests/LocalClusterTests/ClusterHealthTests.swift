@@ -18,6 +18,17 @@ struct ClusterHealthTests {
         #expect(health.level == .healthy && health.text(in: here) == "healthy: 12 of 12 replicas in sync\n")
     }
 
+    @Test func nodesElsewhereGetNoAdviceThatNeedsASupervisor() throws {
+        var status = try ClusterStatus.sample()
+        status.isElsewhere = true
+        status.stop(2)
+        #expect(status.health.reasons == ["node 2 is stopped: check the network, and its machine"])
+        (status.nodes[1].state, status.nodes[1].why) = (.unresponsive, "certificate revoked")
+        #expect(status.health.reasons == ["node 2 is unresponsive: certificate revoked"])
+        (status.nodes[1].state, status.nodes[1].why) = (.starting, "node 2 does not serve yet: its disk is empty")
+        #expect(status.health.reasons == ["node 2 does not serve yet: its disk is empty"])
+    }
+
     @Test func everyReplicaThatIsNotVotingIsNamed() throws {
         let health = try full([0, 1, 3]).health
         let text = """

@@ -27,7 +27,7 @@ final class StandInCluster: Sendable {
         _ script: String = "exec sleep 60", banksAuthorise: Bool = false, cpus: Double? = nil,
         _ body: @escaping @Sendable (SupervisorClient) async throws -> Void
     ) async throws {
-        let text = "#!/bin/sh\ntrap '' USR1\necho null\n\(script)\n"
+        let text = "#!/bin/sh\necho null\n\(script)\n"
         var program = Supervisor.Program(path: temporary.program("child.sh", text))
         program.stopTimeout = .seconds(2)
         let new = workspace.hasCluster ? nil : try Self.new(banksAuthorise: banksAuthorise)

@@ -7,6 +7,7 @@ import Meters
 import Node
 import Testing
 import Text
+import Wire
 
 /// A pipe whose far end is read as lines, by a thread of its own once that is started.
 private final class Pipe {
@@ -74,6 +75,22 @@ struct LoggingTests {
             lines[0][stamp.range.upperBound...]
                 == #"INFO node=3 event=leader_elected msg="elected now" from="a b" shard=2 term=7"#)
         #expect(lines[1].hasSuffix(#"WARNING node=3 msg="odd \"text\"\nwith a second line" empty="" equals="a=b""#))
+    }
+
+    @Test func recentLinesAreBoundedAndHaveACursor() {
+        let pipe = Pipe()
+        let sink = LogSink(descriptor: pipe.input)
+        logger(sink).info("first")
+        sink.stop()
+        let (recent, first) = (sink.recent, sink.recent.page(after: LogCursor()))
+        #expect(first.lines == pipe.lines() && recent.page(after: first.next).lines.isEmpty)
+        recent.add("second")
+        #expect(recent.page(after: first.next).lines == ["second"])
+        // After a restart, a reader gets all lines of the new process.
+        #expect(recent.page(after: LogCursor(process: first.next.process ^ 1, lines: 2)).lines.count == 2)
+        #expect(recent.page(after: LogCursor(process: first.next.process, lines: .max)).lines.isEmpty)
+        for _ in 0..<1_000 { recent.add(String(repeating: "x", count: 1_024)) }
+        #expect(recent.page(after: first.next).lines.count == RecentLog.maximumBytes / 1_024)
     }
 
     private func lines(_ format: LogFormat, value: String) -> [String] {

@@ -34,9 +34,10 @@ extension ClearingNode {
         return lines.isEmpty ? HTTPResponse("ok\n") : HTTPResponse(lines.joined(), status: .serviceUnavailable)
     }
 
-    private func status() -> NodeStatus {
+    func status() -> NodeStatus {
         var status = NodeStatus(cluster: cluster, replica: replica, groups: engine.groupStatuses())
         status.ready = engine.isRunning
+        status.mapNumber = engine.map.number
         status.peers = peers.map(\.id).filter { engine.isConnected(to: $0) }.map(\.rawValue)
         status.damagedRecords = engine.metrics.damagedRecords
         for index in status.shards.indices {

@@ -4,33 +4,54 @@ import Foundation
 import NIOCore
 import Wire
 
-/// Injected faults, which the node reads from a file, and emulated latency between cities.
+/// Injected faults, and emulated latency between cities.
 ///
-///     faults.json ── at the start, at SIGUSR1 ──▶ link gates, clients, disk gate, clock ──▶ /status
+///     faults.json at the start, then leases ──▶ link gates, clients, disk gate, clock ──▶ status
 extension ClearingNode {
-    /// Reads `faults.json` and applies it. After an error, the node keeps the faults that it has.
+    /// Applies `faults.json`. These faults last until a lease replaces them.
     func readFaults() {
         do {
-            guard let new = try configuration.faults() else { return }
-            let (before, after) = (faults.texts, new.texts)
-            carryOut(new)
-            guard before != after else { return }
-            let begun = after.filter { !before.contains($0) }.joined(separator: "; ")
-            let ended = before.filter { !after.contains($0) }.joined(separator: "; ")
-            log.write(.faultsChanged, ["injected": "\(begun)", "healed": "\(ended)"])
+            if let new = try configuration.faults() { carryOut(new) }
         } catch {
             log.write(.faultsUnreadable, ["error": "\(error)"])
         }
     }
 
+    /// Applies the faults of an operator. They end unless the lease is renewed in time.
+    func take(_ new: FaultLease) throws(Declined) {
+        if lease?.owner == new.owner {
+            // It comes from a connection that its sender has given up.
+            guard new.faults.revision >= faults.revision else { return }
+        } else if lease != nil, !faults.texts.isEmpty {
+            throw Declined(why: "another command injects faults now: wait until 10 s after its end")
+        }
+        lease?.timer.cancel()
+        let time = TimeAmount.milliseconds(Int64(min(new.milliseconds, FaultLease.longestMilliseconds)))
+        let node = NIOLoopBound(self, eventLoop: loop)
+        lease = (new.owner, loop.scheduleTask(in: time) { node.value.endLease() })
+        carryOut(new.faults)
+    }
+
+    private func endLease() {
+        var none = NodeFaults()
+        none.revision = faults.revision
+        carryOut(none)
+    }
+
     private func carryOut(_ new: NodeFaults) {
         let old = faults
+        guard new != old else { return }
         faults = new
         clock.wallOffset = new.clockMicroseconds
         if new.disk != old.disk { diskGate?.set(new.disk) }
         // Only connections to clients have no gate yet.
         if new.areClientsPartitioned { for id in connections.keys where gates[id] == nil { makeGate(for: id) } }
         for (id, gate) in gates { setWays(of: gate, on: id) }
+        let (before, after) = (old.texts, new.texts)
+        guard before != after else { return }
+        let begun = after.filter { !before.contains($0) }.joined(separator: "; ")
+        let ended = before.filter { !after.contains($0) }.joined(separator: "; ")
+        log.write(.faultsChanged, ["injected": "\(begun)", "healed": "\(ended)"])
     }
 
     /// What the faults have done since the start; `nil` if this node takes none.
@@ -47,7 +68,7 @@ extension ClearingNode {
     // MARK: Gates
 
     /// Gives a new connection its gate, if it needs one: links to other nodes if this node takes faults or the other
-    /// one is far away, and clients while they are partitioned.
+    /// one is far away, and clients while they are partitioned. Operators get none: they watch faults, and end them.
     ///
     /// - Parameter peer: the other node; `nil` = a client.
     func makeGate(for id: ConnectionID, to peer: NodeID? = nil) {
@@ -59,6 +80,7 @@ extension ClearingNode {
         guard peer == nil ? faults.areClientsPartitioned : configuration.faultsFile != nil || distance > .zero else {
             return
         }
+        if peer == nil, connections[id]?.peer?.authority(in: cluster).operatorName != nil { return }
         let gate = LinkGate(to: peer, distance: distance)
         gates[id] = gate
         setWays(of: gate, on: id)
@@ -146,7 +168,7 @@ extension NodeFaults {
         return links.first { $0.peer == peer.rawValue } ?? Link(peer: peer.rawValue)
     }
 
-    /// The file may hold any number, and none may end the process.
+    /// It may be any number, and none may end the process.
     var clockMicroseconds: Int64 { clockMilliseconds &* 1_000 }
 }
 

@@ -1,5 +1,6 @@
 import ClearingModel
 import Engine
+import Foundation
 import Meters
 
 /// The page `/metrics`: what only the process knows, and then the metrics of its engine.
@@ -21,6 +22,9 @@ extension ClearingNode {
             },
             Meter("suanpan_cpu_seconds_total", "User and system CPU time of the process.") { _ in
                 Double(ProcessClock.cpu) / 1e9
+            },
+            Meter("suanpan_cpu_cores", "CPU cores that the process may use.") { _ in
+                ProcessInfo.processInfo.activeProcessorCount
             },
             Meter("suanpan_resident_bytes", "Resident memory of the process.") { _ in ProcessClock.residentBytes },
             Meter(

@@ -34,8 +34,6 @@ extension ClearingNode {
     /// The first signal makes the node transfer its leadership, reply to open requests, and stop. The second ends it.
     package static func run(_ configuration: NodeConfiguration, logLevel: Logger.Level, logFormat: LogFormat) throws {
         signal(SIGPIPE, SIG_IGN)
-        // A node that is still starting reads its faults anyway.
-        signal(SIGUSR1, SIG_IGN)
         // A reload during the start must not end the node. It waits until the node can read its certificates again.
         var reload = sigset_t()
         sigemptyset(&reload)
@@ -91,7 +89,6 @@ extension ClearingNode {
         let signals =
             Self.handle([SIGINT, SIGTERM]) { loop.execute { ports.value.drain() } }
             + Self.handle([SIGHUP]) { loop.execute { ports.value.reload() } }
-            + Self.handle([SIGUSR1]) { loop.execute { (ports.value.stage as? ClearingNode)?.readFaults() } }
         defer { signals.forEach { $0.cancel() } }
         loop.execute {
             let starting = StartingNode(ports: ports.value, disks: disks, descriptors: descriptors) { replica, map in
@@ -122,7 +119,7 @@ extension ClearingNode {
     private static func log(of node: NodeID, _ level: Logger.Level, _ sink: LogSink) -> EventLog {
         var logger = Logger(label: "suanpan") { _ in AsyncLogHandler(sink: sink, level: level) }
         logger[metadataKey: "node"] = "\(node)"
-        return EventLog(logger: logger)
+        return EventLog(logger: logger, recent: sink.recent)
     }
 
     /// Calls `handler` at each of these signals, also for one that waits already.

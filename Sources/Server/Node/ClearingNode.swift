@@ -57,6 +57,8 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
     /// The active injected faults, and what they did on connections that have ended.
     var faults = NodeFaults()
     var faultReport = NodeFaultReport()
+    /// Who has sent the faults, and the timer that ends them. `nil` = they are those of the start.
+    var lease: (owner: UInt64, timer: Scheduled<Void>)?
     /// `nil` if this node takes no faults.
     let diskGate: DiskGate?
     /// The gates of the connections on which something may wait: see `makeGate`.
@@ -209,6 +211,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         for id in effects.close { closeConnection(id) }
         for id in effects.abort { connections[id]?.abort(reset: true) }
         for event in effects.events { log.write(event) }
+        serve(effects.nodeRequests)
         if let failure = effects.fatal { end(.failed(failure)) }
     }
 

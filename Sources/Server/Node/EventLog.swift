@@ -5,6 +5,7 @@ import Logging
 /// Everything that varies is a field.
 struct EventLog {
     let logger: Logger
+    let recent: RecentLog
 
     func write(_ event: NodeEvent, _ fields: Logger.Metadata = [:]) {
         var fields = fields

@@ -40,6 +40,8 @@ package final class LogSink: Sendable {
         let dropped = Atomic<UInt64>(0)
     }
 
+    /// The last lines that were written.
+    package let recent = RecentLog()
     private let queue = Mailbox<Item>()
     private let shared = Shared()
     private let capacity: Int
@@ -48,9 +50,9 @@ package final class LogSink: Sendable {
     /// - Parameter descriptor: an open file. The sink does not close it.
     package init(descriptor: Int32, options: Options = Options()) {
         capacity = options.capacity
-        let (queue, shared) = (queue, shared)
+        let (queue, shared, recent) = (queue, shared, recent)
         thread = PosixThread.start(name: "logger") {
-            var writer = LogWriter(descriptor: descriptor, options: options)
+            var writer = LogWriter(descriptor: descriptor, options: options, recent: recent)
             var counted: UInt64 = 0
             while let batch = queue.take(milliseconds: 1_000) {
                 for item in batch {

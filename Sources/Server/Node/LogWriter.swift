@@ -39,13 +39,15 @@ struct LogWriter {
 
     private let descriptor: Int32
     private let options: LogSink.Options
+    private let recent: RecentLog
     private let clock = ProcessClock()
     private var buffer: [UInt8] = []
     private var repeats: [String: Repeats] = [:]
     /// Counts the lines of all messages.
     private var total: Window
 
-    init(descriptor: Int32, options: LogSink.Options) {
+    init(descriptor: Int32, options: LogSink.Options, recent: RecentLog) {
+        self.recent = recent
         self.descriptor = descriptor
         self.options = options
         total = Window(start: clock.monotonic)
@@ -113,7 +115,7 @@ struct LogWriter {
     }
 
     private mutating func format(_ line: LogSink.Line) {
-        let limit = buffer.count + Self.maximumLineBytes
+        let (start, limit) = (buffer.count, buffer.count + Self.maximumLineBytes)
         let time = "\(line.time.date)T\(line.time.timeOfDay)Z"
         var metadata = line.metadata
         var fields = ["node", "event"].compactMap { key in metadata.removeValue(forKey: key).map { (key, "\($0)") } }
@@ -142,6 +144,7 @@ struct LogWriter {
             }
             append("}")
         }
+        recent.add(String(decoding: buffer[start...], as: UTF8.self))
         buffer.append(10)
         if buffer.count >= 64 << 10 { flush() }
     }

@@ -26,7 +26,7 @@ package struct NodeConfiguration: Sendable {
     /// Absolute path of the directory with the log and the checkpoints.
     package var dataDirectory: String
     package var certificates: CertificateFiles
-    /// Path of `faults.json`: the faults that this node injects into itself. `nil` = it takes none.
+    /// Path of `faults.json`: the faults with which this node starts. `nil` = it takes no faults at all.
     package var faultsFile: String?
     /// Where everybody may read `/metrics` and `/healthz`; `nil` = nowhere.
     package var metrics: (address: String, port: UInt16)?

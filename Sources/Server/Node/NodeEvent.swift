@@ -38,7 +38,7 @@ package enum NodeEvent: String, CaseIterable, Sendable {
         case .certificateReloadFailed: (.error, "certificates not reloaded; the old ones stay")
         case .revocationsNotSaved: (.error, "revocation list not saved")
         case .faultsChanged: (.warning, "injected faults changed")
-        case .faultsUnreadable: (.error, "cannot read faults.json; the current faults stay")
+        case .faultsUnreadable: (.error, "cannot read faults.json; the node starts without faults")
         case .logLinesDropped: (.warning, "log lines dropped")
         }
     }

@@ -10,9 +10,10 @@ package enum Access {
         try client(workspace, "operator", timeout)
     }
 
-    /// For reading the data of any participant.
+    /// For reading the data of any participant. An operator may read it too.
     package static func asRegulator(_ workspace: Workspace, timeout: Duration = .seconds(10)) throws -> SuanpanClient {
-        try client(workspace, "regulator", timeout)
+        let hasOwn = FileStore.exists(workspace.certificates.certificate("regulator"))
+        return try client(workspace, hasOwn ? "regulator" : "operator", timeout)
     }
 
     /// For what everybody may read. A participant's own workspace has only its own certificate.

@@ -29,6 +29,20 @@ struct EvaluationVerdictTests {
         #expect(other.reasons == ["the audit found errors, first: shard 3 is wrong"])
     }
 
+    @Test func queriesTakeThePlaceOfTheAuditElsewhere() {
+        func queried(_ change: (inout Confirmation) -> Void) -> Evaluation {
+            var confirmation = Confirmation()
+            change(&confirmation)
+            return evaluated { ($0.audit, $0.confirmation, $0.load.accepted) = (nil, confirmation, 10) }
+        }
+        let good = queried { $0.accepted = 10 }
+        #expect(good.verdict == .valid && good.reasons.count == 1 && good.reasons[0].contains("no audit has checked"))
+        let lost = queried { ($0.accepted, $0.missing) = (10, 1) }
+        #expect(lost.verdict == .failed && lost.reasons[0] == "payments lost: 1")
+        #expect(queried { $0.add(nil, of: 10) }.verdict == .unknown)
+        #expect(queried { _ in }.verdict == .unknown, "an empty journal shows nothing")
+    }
+
     @Test func anAuditOfAnEmptyJournalShowsNothing() {
         #expect(evaluated { $0.load.accepted = 300_000 }.verdict == .valid)
         #expect(evaluated { ($0.load.accepted, $0.audit) = (300_000, AuditReport()) }.verdict == .unknown)

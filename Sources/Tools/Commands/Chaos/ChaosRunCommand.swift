@@ -13,7 +13,8 @@ struct ChaosRunCommand: AsyncParsableCommand {
             the scenario says otherwise, banks authorise the payments, subscribers are notified, and windows settle.
 
             A scenario with 'cluster:' gets a new cluster, which is removed if the run is valid. Any other scenario \
-            runs on the cluster in --dir. Whatever happens, all faults are healed.
+            runs on the cluster in --dir. Whatever happens, all faults are healed. If its nodes run on other \
+            machines, queries take the place of the audit, and nodes cannot be paused, powered off, restarted or wiped.
 
             Exit codes: 0 valid, 1 failed (a payment or notification lost or duplicated, books that differ, a shard \
             that does not recover, a limit exceeded), 2 unknown (the audit was incomplete), 3 inconclusive (a fault \

@@ -21,7 +21,7 @@ struct ClusterBanks {
     func run() async throws {
         let generated = try workspace.state().participants
         // The banks start together with the nodes.
-        try await waitUntil(for: .seconds(30)) { workspace.isRunning }
+        try await waitUntil(for: .seconds(30)) { (try? workspace.requireRunning()) != nil }
         let client = try Access.asRegulator(workspace, timeout: .seconds(2))
         var (version, known): (DirectoryVersion?, [ParticipantID]?) = (nil, nil)
         var (shift, reported): (BankShift?, ChildReport?) = (nil, nil)

@@ -14,9 +14,8 @@ struct ClusterCommand: ParsableCommand {
               suanpan cluster status
             """,
         subcommands: [
-            ClusterUp.self, ClusterCreate.self, ClusterInit.self, ClusterList.self, ClusterStatusCommand.self,
-            ClusterLogs.self,
-            ClusterRestart.self, ClusterRecover.self, ClusterCertificates.self,
+            ClusterUp.self, ClusterCreate.self, ClusterInit.self, ClusterConnect.self, ClusterList.self,
+            ClusterStatusCommand.self, ClusterLogs.self, ClusterRestart.self, ClusterRecover.self, ClusterCertificates.self,
             GenerateCommand.self, ClusterDown.self, ClusterPurge.self,
         ],
         groupedSubcommands: [
@@ -63,13 +62,15 @@ struct TargetOptions: ParsableArguments {
 
     /// - Parameter text: another target than that of the argument.
     func read(_ text: String? = nil) throws -> Target {
-        let text = text ?? target
-        let wanted = try Target.read(text)
-        try workspace.requireNodesHere(node: UInt32(text))
-        return wanted
+        try Target.read(text ?? target)
     }
 
-    func nodes() async throws -> [NodeID] { try await read().nodes(in: workspace.survey()) }
+    /// The nodes whose processes a command wants to start or signal.
+    func nodes() async throws -> [NodeID] {
+        let wanted = try read()
+        try workspace.requireNodesHere(node: UInt32(target))
+        return try await wanted.nodes(in: workspace.survey())
+    }
 }
 
 struct ClusterKill: AsyncParsableCommand {
@@ -196,7 +197,7 @@ struct ClusterDown: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        guard try workspace.supervision() != nil else {
+        guard try workspace.supervision()?.isElsewhere == false else {
             try workspace.requireNodesHere()
             return Terminal.out("no node was running")
         }

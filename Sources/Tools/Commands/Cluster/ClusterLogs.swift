@@ -8,7 +8,8 @@ struct ClusterLogs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "logs", abstract: "Show the logs of nodes and gateways, merged by time.",
         discussion: """
-            Each line begins with its node's id, or g1 for gateway 1, unless it is JSON or you choose one log.
+            Each line begins with its node's id, or g1 for gateway 1, unless it is JSON or you choose one log. \
+            A node on another machine has only its last lines, about 1,500, and none from before its start.
 
             Example:
               suanpan cluster logs leader:1 --lines 5
@@ -32,19 +33,18 @@ struct ClusterLogs: AsyncParsableCommand {
         let gateways = ["all", "gateways"].contains(target) ? try workspace.supervisedGateways() : []
         if nodes.isEmpty, gateways.isEmpty { throw LaunchError.noGateways }
         var logs = NodeLogs(nodes, gateways: gateways, in: workspace, lines: lines)
-        let text = logs.next()
-        if !text.isEmpty {
-            Terminal.out(text)
-        } else if lines > 0 {
-            Terminal.note(
-                "the nodes have written nothing to \(workspace.root)/node-N/node.log. If they run on other machines, "
-                    + "type there: journalctl -u suanpan-node@N")
+        let text = await logs.next()
+        if !text.isEmpty { Terminal.out(text) }
+        for (node, error) in logs.silent {
+            Terminal.note("node \(node) sent no log: \(error). On its machine: journalctl -u suanpan-node@\(node)")
         }
+        if text.isEmpty, lines > 0, logs.silent.isEmpty { Terminal.note("the nodes have logged nothing") }
+        if !follow, !nodes.isEmpty, logs.silent.count == nodes.count { throw ExitCode.failure }
         while follow {
             guard (try? await Task.sleep(for: .milliseconds(100))) != nil else {
                 throw ExitCode(ExitStatus.interrupted)
             }
-            let text = logs.next()
+            let text = await logs.next()
             if !text.isEmpty { Terminal.out(text) }
         }
     }

@@ -31,7 +31,6 @@ struct ClusterStatusCommand: AsyncParsableCommand {
         if watch, wait != nil { throw FlagError("give --watch or --wait, not both") }
         let workspace = location.workspace
         let topology = try workspace.topology()
-        try workspace.requireNodesHere()
         if watch { return try await untilInterrupted { try await showEverySecond(topology) } }
         var status = try await workspace.status(topology)
         if let wait, status.health.level != .healthy {

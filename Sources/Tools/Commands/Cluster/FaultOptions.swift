@@ -12,7 +12,20 @@ struct FaultOptions: ParsableArguments {
 
     /// With a duration, waits for it, and then ends the fault. If this command is killed, the supervisor ends it.
     func inject(_ fault: Fault, in workspace: Workspace) async throws {
-        let supervisor = SupervisorClient.noting(workspace)
+        guard try workspace.isElsewhere(), try workspace.supervision() == nil else {
+            return try await inject(fault, SupervisorClient.noting(workspace))
+        }
+        guard duration != nil || fault.kind == .kill || fault.kind.needsNodesHere else {
+            throw FlagError("the nodes run on other machines, so the fault ends with this command: add --for 10s")
+        }
+        try await Supervisor.visit(workspace) { supervisor in
+            guard duration == nil else { return try await inject(fault, supervisor) }
+            Terminal.out("done: \(try await supervisor.inject(fault).text). Only a service manager starts it again")
+        }
+    }
+
+    private func inject(_ fault: Fault, _ supervisor: SupervisorClient) async throws {
+        let workspace = supervisor.workspace
         if let warning = try await supervisor.status().warning(of: supervisor.preview(fault)) { Terminal.note(warning) }
         guard let duration else {
             let begun = try await supervisor.inject(fault)

@@ -2,6 +2,7 @@ import ArgumentParser
 import CommandSupport
 import Console
 import Experiments
+import Glibc
 import LocalCluster
 
 struct ConsoleCommand: AsyncParsableCommand {
@@ -10,7 +11,8 @@ struct ConsoleCommand: AsyncParsableCommand {
         discussion: """
             Open the address that the command prints. The part after '#' is the access token: keep it secret.
 
-            Ctrl-C ends the console and its load. The cluster stays as it is, and so do injected faults.
+            Ctrl-C ends the console and its load. The cluster stays as it is, and so do injected faults. \
+            Only if the nodes run on other machines, the faults end too.
 
             Example:
               suanpan console --port 0
@@ -24,14 +26,18 @@ struct ConsoleCommand: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        try workspace.requireNodesHere()
+        let supervises = try workspace.isElsewhere() && !readOnly
         let source = ClusterSource(workspace) { try await workspace.loadConfiguration(plan: $0) }
         try await untilInterrupted { [port, readOnly] in
             let server = try await ConsoleServer(source: source, port: port, isReadOnly: readOnly)
             Terminal.out(server.address)
             Supervisor.report(ChildReport(address: server.address))
             Terminal.note("the console of the cluster in \(workspace.root). Ctrl-C ends it; the cluster keeps running")
-            await server.run()
+            await withDiscardingTaskGroup { tasks in
+                if supervises { tasks.addTask { await Self.supervise(workspace) } }
+                await server.run()
+                tasks.cancelAll()
+            }
         }
         let faults = (try? workspace.supervision())?.faults ?? []
         if !faults.isEmpty {
@@ -39,5 +45,14 @@ struct ConsoleCommand: AsyncParsableCommand {
             Terminal.note("faults still active: \(texts). 'suanpan cluster heal\(workspace.flag)' ends them")
         }
         throw ExitCode(ExitStatus.interrupted)
+    }
+
+    /// Keeps the faults of a cluster elsewhere, whenever no other command does it. Runs until it is cancelled.
+    private static func supervise(_ workspace: Workspace) async {
+        repeat {
+            try? await Supervisor.visit(workspace) { _ in
+                if try workspace.supervision()?.pid == getpid() { try await Task.sleep(for: .seconds(Int32.max)) }
+            }
+        } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 }

@@ -114,7 +114,7 @@ struct GatewayAdd: AsyncParsableCommand {
             ?? Participant(id: id, kind: .indirect, currency: sponsor.currency, netDebitCap: 0)
         entry.netDebitCap = cap
         let version = try await workspace.change([.participant(entry), .profile(profile)])
-        if try !workspace.isElsewhere(), let behind = try await workspace.shards(behind: version) {
+        if let behind = try await workspace.shards(behind: version) {
             Terminal.note("not yet known in \(behind): see 'suanpan cluster status\(workspace.flag)'")
         }
         return id

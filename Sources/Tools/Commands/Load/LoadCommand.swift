@@ -153,7 +153,7 @@ struct LoadCommand: AsyncParsableCommand {
     private func usualMix(_ workspace: Workspace) throws -> LoadMix {
         let state = try workspace.state()
         // If the nodes are on other machines, nobody has started banks.
-        guard state.hasBanks, let now = try workspace.supervision() else {
+        guard state.hasBanks, let now = try workspace.supervision(), !now.isElsewhere else {
             Terminal.note("mix: transfers, without authorisation, because this cluster has no simulated banks")
             return .transfers
         }

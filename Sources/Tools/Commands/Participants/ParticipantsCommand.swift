@@ -26,9 +26,6 @@ extension Workspace {
     /// Sends changes, and waits until every shard uses them. Once the directory has them, the command has succeeded.
     func apply(_ changes: [DirectoryChange]) async throws {
         let version = try await change(changes)
-        if try isElsewhere() {
-            return Terminal.out("changed; every shard applies it within a second (directory version \(version))")
-        }
         guard let behind = try await shards(behind: version) else {
             return Terminal.out("changed, and applied by every shard (directory version \(version))")
         }

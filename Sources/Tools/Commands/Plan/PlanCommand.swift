@@ -80,7 +80,9 @@ struct PlanCommand: AsyncParsableCommand {
         let file = out ?? "plan-\(Clocks.wall().stamp).json"
         try OutputFile.requireWritable(file, flag: "out")
         let disk = existing?.root ?? file.lastIndex(of: "/").map { String(file[...$0]) } ?? "."
-        try FileSystem.of(disk)?.check(disk, flag: existing == nil ? "--out" : "--dir")
+        if try existing?.isElsewhere() != true {
+            try FileSystem.of(disk)?.check(disk, flag: existing == nil ? "--out" : "--dir")
+        }
         let (plan, failure) = try await interruptible {
             try await PlanRun.measure(
                 empty, in: existing ?? Workspace(path: "\(file).cluster"), isOwn: existing == nil,

@@ -149,7 +149,9 @@ struct ClusterMap {
         let text: Markup = "<p class='soft'>\(squares)\(clicks)</p>"
         guard !isReadOnly, !snapshot.allowsFaults else { return text }
         let advice =
-            "Faults of links and disks are disabled. To enable them: suanpan cluster restart all --allow-faults"
+            snapshot.status.isElsewhere == true
+            ? "Faults are disabled. To enable them, set 'allowFaults: true' in each node.yaml, and restart the nodes."
+            : "Faults of links and disks are disabled. To enable them: suanpan cluster restart all --allow-faults"
         return "\(text)\n<p class='soft' id='gates'>\(snapshot.workspace.markup(advice))</p>"
     }
 }

@@ -11,11 +11,8 @@ extension ClusterSource {
     private static let recentRecords: UInt64 = 20
 
     package nonisolated func meters() async throws -> [UInt32: NodeMeters] {
-        let nodes = try workspace.state().nodes
-        return await withTaskGroup(of: (UInt32, NodeMeters?).self) { group in
-            for node in nodes { group.addTask { (node.id, await NodeMeters.fetch(node)) } }
-            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
-        }
+        let pages = try await Nodes(of: workspace, topology()).metrics()
+        return pages.reduce(into: [:]) { $0[$1.key.rawValue] = NodeMeters($1.value) }
     }
 
     package nonisolated func follow(withRecent: Bool, _ receive: @Sendable ([FeedLine]) async -> Bool) async throws {

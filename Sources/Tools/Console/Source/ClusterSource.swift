@@ -7,7 +7,7 @@ import Workload
 /// The cluster of a workspace, behind its console. A call that fails changes nothing for the next one.
 ///
 /// ```
-/// snapshot, meters             admin ports of the nodes, and the supervisor's list of faults
+/// snapshot, meters             an operator's requests to the nodes, and the supervisor's list of faults
 /// clearing, payment, outcomes  a regulator's client, which stays connected
 /// follow                       a regulator's subscription
 /// pay, load                    the certificates of the simulated institutions
@@ -64,9 +64,10 @@ package actor ClusterSource: ConsoleSource {
     }
 
     package func snapshot() async throws -> ClusterSnapshot {
-        try await ClusterSnapshot(
-            time: Clocks.monotonic().rawValue, workspace: workspace, status: workspace.status(topology()),
-            faults: supervisor.faults(), allowsFaults: workspace.state().allowFaults)
+        let (time, status) = (Clocks.monotonic().rawValue, try await workspace.status(topology()))
+        return try await ClusterSnapshot(
+            time: time, workspace: workspace, status: status, faults: supervisor.faults(),
+            allowsFaults: status.isElsewhere == true ? status.allowsFaults : workspace.state().allowFaults)
     }
 
     package func clearing() async throws -> ClearingSnapshot {
@@ -81,7 +82,7 @@ package actor ClusterSource: ConsoleSource {
         return [status.handOver(during: planned), status.warning(of: planned)].compactMap { $0 }
     }
 
-    /// The fault outlives the console: whoever types 'suanpan cluster heal' ends it too.
+    /// The fault outlives the console, unless the nodes run elsewhere. Whoever types 'suanpan cluster heal' ends it too.
     package func inject(_ fault: Fault) async throws -> ActiveFault { try await supervisor.inject(fault) }
 
     package func heal(_ numbers: [Int]) async throws -> [ActiveFault] { try await supervisor.heal(numbers) }

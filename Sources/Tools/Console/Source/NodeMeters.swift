@@ -1,6 +1,4 @@
 import ClearingModel
-import HTTP
-import LocalCluster
 
 /// What the console takes from the metrics of a node. The counters begin with the node's process.
 package struct NodeMeters: Sendable {
@@ -22,12 +20,6 @@ package struct NodeMeters: Sendable {
         for outcome in Outcome.allCases where outcome.endsPayment {
             decisions[outcome] = samples["suanpan_decisions_total{outcome=\"\(outcome.name)\"}"]
         }
-    }
-
-    /// `nil` = the node does not respond in time.
-    static func fetch(_ node: ClusterState.Node) async -> NodeMeters? {
-        let reply = try? await HTTPClient.get("/metrics", port: node.admin, timeout: .seconds(1))
-        return reply.flatMap { $0.status == .ok ? NodeMeters($0.text) : nil }
     }
 }
 

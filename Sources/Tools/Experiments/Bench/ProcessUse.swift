@@ -1,5 +1,4 @@
 import Glibc
-import HTTP
 import LocalCluster
 import Text
 import Workload
@@ -18,11 +17,12 @@ package struct ProcessUse: Codable, Hashable, Sendable {
 
     package static var own: ProcessUse { of(getpid()) ?? ProcessUse() }
 
-    /// Takes the syncs from a node's metrics. They stay as they are if the node does not respond.
-    mutating func readMetrics(admin: UInt16) async {
-        guard let reply = try? await HTTPClient.get("/metrics", port: admin, timeout: .seconds(2)), reply.status == .ok
-        else { return }
-        syncs = reply.text.number(after: "suanpan_log_syncs_total ") ?? 0
+    /// What a node says about itself. All its CPU time counts as user time.
+    package init(metrics page: String) {
+        func sample(_ name: String) -> Double { page.sample("suanpan_\(name)") ?? 0 }
+        cpu.user = UInt64(sample("cpu_seconds_total") * 1e9)
+        writtenBytes = UInt64(sample("log_written_bytes_total"))
+        (syncs, residentBytes) = (UInt64(sample("log_syncs_total")), UInt64(sample("resident_bytes")))
     }
 
     /// What a process has used. `nil` if the process has ended.
@@ -48,5 +48,13 @@ package struct ProcessUse: Codable, Hashable, Sendable {
     /// Adds what was used in two periods. `second` must be the later one.
     package static func + (first: ProcessUse, second: ProcessUse) -> ProcessUse {
         sums.reduce(into: second) { $0[keyPath: $1] += first[keyPath: $1] }
+    }
+}
+
+extension String {
+    /// The value of a metric without labels, in a page of metrics.
+    func sample(_ name: String) -> Double? {
+        let line = utf8.split(separator: UInt8(ascii: "\n")).first { $0.starts(with: "\(name) ".utf8) }
+        return line.flatMap { Double(Substring($0.dropFirst(name.utf8.count + 1))) }
     }
 }

@@ -42,6 +42,11 @@ package final class PlanRun {
         _ record: PlanRecord, in workspace: Workspace, isOwn: Bool, seconds: Double,
         log: @escaping @Sendable (String) -> Void
     ) async throws -> (record: PlanRecord, failure: (any Error)?) {
+        if !isOwn, try workspace.isElsewhere(), try workspace.supervision() == nil {
+            return try await Supervisor.visit(workspace) { _ in
+                try await measure(record, in: workspace, isOwn: false, seconds: seconds, log: log)
+            }
+        }
         let stage = try await PlanStage(in: workspace, isOwn: isOwn, mix: record.mix, log: log)
         let run = PlanRun(record, stage, seconds: seconds)
         var failure: (any Error)?
@@ -53,7 +58,7 @@ package final class PlanRun {
     private init(_ record: PlanRecord, _ stage: PlanStage, seconds: Double) {
         self.record = record
         self.record.share = stage.cpus
-        self.record.conditions["machine"] = Host.machine
+        self.record.conditions["machine"] = stage.testbed.isElsewhere ? Host.elsewhere : Host.machine
         self.stage = stage
         slo = record.slo
         isShort = seconds < Self.shortSeconds
@@ -148,6 +153,10 @@ package final class PlanRun {
 
     /// Returns whether the cluster has lost something.
     private func lose(_ loss: Trial.Loss, at rate: Double) async throws -> Bool {
+        guard !stage.testbed.isElsewhere else {
+            stage.log("\(loss.name): not measured, because nodes on other machines cannot be powered off from here")
+            return false
+        }
         guard let nodes = try await stage.nodes(of: loss) else {
             stage.log("\(loss.name): shards would stop, so there is nothing to measure")
             return false

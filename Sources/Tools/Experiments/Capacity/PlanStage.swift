@@ -39,11 +39,22 @@ final class PlanStage {
             log("making a cluster of \(PlanRun.shape.nodes) nodes in \(workspace.root)")
             testbed = try await Testbed.start(for: Self.scenario(mix), in: workspace, cpus: cpus)
         } else {
-            cpus = try await workspace.status().cpuLimit?.cpus
-            testbed = try await Testbed.attach(to: workspace, log: log)
+            let attached = try await Testbed.attach(to: workspace, log: log)
+            cpus = try await attached.isElsewhere ? Self.cores(in: workspace) : workspace.status().cpuLimit?.cpus
+            testbed = attached
             let children = try await testbed.supervisor.children()
             earlierBanks = children.first { $0.isRunning && $0.name == Child.banks().name }?.child
         }
+    }
+
+    /// The fewest cores that a node on another machine has. Nodes with the same address share them.
+    private static func cores(in workspace: Workspace) async throws -> Double? {
+        let nodes = try Nodes(of: workspace)
+        let pages = await nodes.metrics()
+        return nodes.topology.nodes.compactMap { node in
+            let neighbours = nodes.topology.nodes.count { $0.address == node.address }
+            return pages[node.id]?.sample("suanpan_cpu_cores").map { $0 / Double(neighbours) }
+        }.min()
     }
 
     /// It has no banks of its own, because those of the stage serve all trials.
@@ -91,11 +102,25 @@ final class PlanStage {
     /// Makes sure that disk and memory have room for so many payments. Throws an error if a new cluster has no room
     /// either.
     func makeRoom(for payments: Double) async throws {
+        if testbed.isElsewhere { return try await requireDisks(for: payments) }
         guard let shortage = self.shortage(payments) else { return }
         guard testbed.isOwn, isUsed else { throw shortage }
         log("    the earlier payments take too much room: the next trial gets a new cluster")
         try await empty()
         if let shortage = self.shortage(payments) { throw shortage }
+    }
+
+    /// Nodes on other machines report their free space.
+    private func requireDisks(for payments: Double) async throws {
+        let status = try await testbed.status()
+        for node in status.nodes {
+            let part = Double(status.shards.count { $0.replicas.contains(node.id) }) / Double(status.shards.count)
+            let disk = payments * part * Self.reserve * (StorageCost.usualLog + StorageCost.id) + Double(Limits.diskReserveBytes + Limits.segmentBytes)
+            guard let free = node.freeBytes.map({ Double($0) }), free < disk else { continue }
+            throw LaunchError.configuration(
+                "the disk of node \(node.id) is too small for the next trial: \(free.bytes) are free, and "
+                    + "\(disk.bytes) are needed. Free space, or lower the --budget")
+        }
     }
 
     private func shortage(_ payments: Double) -> LaunchError? {

@@ -37,6 +37,11 @@ package struct ChaosRun: Sendable {
 
     /// - Parameter existing: the cluster for a scenario that has none of its own.
     package func run(on existing: Workspace) async throws -> RunRecord {
+        guard scenario.cluster == nil else { return try await perform(on: existing) }
+        return try await Supervisor.visit(existing) { _ in try await perform(on: existing) }
+    }
+
+    private func perform(on existing: Workspace) async throws -> RunRecord {
         try FileStore.makeDirectory(directory)
         // This removes only an empty directory.
         defer { rmdir(directory) }

@@ -28,7 +28,7 @@ extension Evaluation {
         static func all(_ run: RunRecord, _ rows: [Row], _ steady: SteadyState) -> [Finding] {
             let failed =
                 ledgerErrors(run) + bookErrors(run) + gatewayErrors(run) + missedExpectations(run, rows) + failures(run)
-            let findings = failed + gaps(run, rows) + gatewayGaps(run) + flaws(run, steady) + idleFaults(run, rows)
+            let findings = failed + gaps(run, rows) + gatewayGaps(run) + flaws(run, steady) + idleFaults(run, rows) + notes(run)
             return findings.reduce(into: [Finding]()) { all, finding in
                 if let same = all.firstIndex(where: { $0.verdict == finding.verdict && $0.text == finding.text }) {
                     all[same].faults += finding.faults
@@ -39,9 +39,9 @@ extension Evaluation {
         }
 
         private static func ledgerErrors(_ run: RunRecord) -> [Finding] {
-            guard let audit = run.audit else { return [] }
             var texts: [String] = []
-            if audit.missing > 0 { texts.append("payments lost: \(audit.missing.grouped)") }
+            if let lost = run.lost, lost > 0 { texts.append("payments lost: \(lost.grouped)") }
+            guard let audit = run.audit else { return texts.map { Finding(.failed, $0) } }
             if audit.duplicated > 0 { texts.append("payments duplicated: \(audit.duplicated.grouped)") }
             if audit.imbalance != 0 { texts.append("the ledger does not balance") }
             if audit.verdict == .invalid {
@@ -134,6 +134,13 @@ extension Evaluation {
                 } else if audit.acknowledged == 0, run.load.accepted > 0 {
                     findings.append(Finding(.unknown, "the audit found no payment in the journal of the load"))
                 }
+            } else if let confirmation = run.confirmation {
+                if confirmation.unchecked > 0 {
+                    let text = "accepted payments that could not be queried: \(confirmation.unchecked.grouped)"
+                    findings.append(Finding(.unknown, text))
+                } else if confirmation.accepted == 0, run.load.accepted > 0 {
+                    findings.append(Finding(.unknown, "the journal of the load has no accepted payment"))
+                }
             } else {
                 findings.append(Finding(.unknown, "the ledger was not audited"))
             }
@@ -148,6 +155,13 @@ extension Evaluation {
                 findings.append(Finding(.unknown, "could not be injected: \(why)", fault: row.number))
             }
             return findings
+        }
+
+        /// What no run can check from another machine.
+        private static func notes(_ run: RunRecord) -> [Finding] {
+            let text = "the disks are on other machines, so no audit has checked for duplicates, that the ledger "
+                + "balances, or that the replicas agree"
+            return run.confirmation == nil ? [] : [Finding(.valid, text)]
         }
 
         /// Whoever writes a fault expects it to hit. Nobody expects anything of a drawn one.

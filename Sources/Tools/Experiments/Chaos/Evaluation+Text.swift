@@ -56,6 +56,9 @@ extension Evaluation {
 
     /// What the audit has compared.
     var checked: String {
+        if let queried = run.confirmation {
+            return "none; \(queried.accepted.grouped) accepted payments queried again: \(queried.missing.grouped) lost"
+        }
         guard let audit = run.audit else { return "nothing" }
         return
             "\(audit.acknowledged.grouped) acknowledged: \(audit.missing.grouped) lost, "

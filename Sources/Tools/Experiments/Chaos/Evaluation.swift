@@ -57,7 +57,7 @@ extension Evaluation {
         return Result(
             verdict: verdict, reasons: reasons, directory: directory, seed: run.seed, sent: run.load.sent,
             accepted: run.accepted, rejected: run.rejected, refused: run.refused, unknown: run.unknown,
-            lost: run.audit?.missing, duplicated: run.audit?.duplicated, faults: faults, gateways: run.gateways,
+            lost: run.lost, duplicated: run.audit?.duplicated, faults: faults, gateways: run.gateways,
             mainPath: run.mainPath)
     }
 }

@@ -41,7 +41,11 @@ extension ReportPage {
         let parts = BookCheck.Part.allCases.filter { check.counts[$0] ?? 0 > 0 || check.errors[$0] != nil }.map {
             row($0.claim, check.counts[$0, default: 0].counted($0.rawValue), check.errors[$0] == nil ? agree : false)
         }
-        return [
+        let queried = run.confirmation.map { found in
+            let holds = found.missing == 0 && found.unchecked > 0 ? nil : found.missing == 0
+            return [row("A query finds every accepted payment.", found.accepted.counted("payment"), holds)]
+        }
+        return (queried ?? []) + [
             row("The logs of all replicas agree, and can be read.", "all nodes", agree),
             row("Durability: every acknowledged outcome is in the logs.", outcomes, audit.map { $0.missing == 0 }),
             row("Idempotency: no payment is booked twice.", outcomes, audit.map { $0.duplicated == 0 }),
@@ -59,6 +63,8 @@ extension ReportPage {
             "Clocks of several machines. All nodes read the same clock, apart from the clock faults of this run.",
             "The capacity of separate machines. When a node was down, the others had its share of the CPU.",
         ]
+        // The others are about one machine.
+        if run.confirmation != nil { gaps.removeLast(3) }
         if !missing.isEmpty {
             gaps.append("Faults of these kinds: \(missing.map(\.rawValue).joined(separator: ", ")).")
         }

@@ -7,7 +7,8 @@ extension ReportPage {
     static func summary(_ run: RunRecord, _ evaluation: Evaluation) -> Markup {
         let recovery = run.lastingOutage == nil ? " In the end, every shard accepted payments again." : ""
         let reasons = evaluation.reasons.map { "\($0.sentence)." }
-        let lead = (evaluation.verdict == .valid ? ["No payment was lost or duplicated.\(recovery)"] : []) + reasons
+        let harm = run.confirmation == nil ? "lost or duplicated" : "lost"
+        let lead = (evaluation.verdict == .valid ? ["No payment was \(harm).\(recovery)"] : []) + reasons
         let about: Markup = run.scenario.about.isEmpty ? "" : "<p class='soft'>\(run.scenario.about)</p>\n"
         let numbers: [Markup] = figures(run, evaluation).map { "<div><b>\($0.value)</b>\($0.name)</div>\n" }
         let setting = [evaluation.title, WallTime(milliseconds: run.started).minute, run.conditions["machine"]]
@@ -27,7 +28,7 @@ extension ReportPage {
         let affected = evaluation.rows.filter(\.isEffective).count
         return [
             (run.accepted.grouped, "accepted of \(run.load.sent.grouped) payments"),
-            (run.audit?.missing.grouped ?? "?", "lost"), (run.audit?.duplicated.grouped ?? "?", "duplicated"),
+            (run.lost?.grouped ?? "?", "lost"), (run.audit?.duplicated.grouped ?? "?", "duplicated"),
             (run.unknown.grouped, "outcome unknown"),
             (late.grouped, "slower than \(Readable.milliseconds(run.lateLimitMs))"),
             (longest.map(Readable.milliseconds) ?? "–", "longest outage of a shard"),

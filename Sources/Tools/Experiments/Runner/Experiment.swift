@@ -1,3 +1,4 @@
+import ClearingModel
 import Faults
 import LocalCluster
 import Workload
@@ -67,7 +68,7 @@ package struct Experiment: Sendable {
     ///
     /// - Throws: an error if the experiment cannot run. What it finds out about the cluster is in the record.
     package func run() async throws -> RunRecord {
-        try check()
+        try await check()
         let parties = try Parties(scenario, testbed, keepsBooks: checksBooks && testbed.isOwn)
         var record: RunRecord
         let books: GatewayBooks?
@@ -88,26 +89,43 @@ package struct Experiment: Sendable {
         if let books { record.gateways = try await testbed.workspace.check(books) }
         let notifications =
             record.books != nil && scenario.subscribers?.areReading == true ? testbed.notifications : nil
-        if let journal {
+        if let journal, testbed.isElsewhere {
+            record.confirmation = try await Confirmation(journal: journal, in: testbed.workspace)
+        } else if let journal {
             record.audit = try await testbed.workspace.audit(journal: journal, notifications: notifications)
         }
         return record
     }
 
     /// Throws an error if the scenario needs what a cluster that runs already does not have.
-    private func check() throws(LaunchError) {
+    private func check() async throws {
         let workspace = testbed.workspace
         guard !testbed.isOwn else { return }
         guard scenario.banks != .instant, scenario.windows == nil, scenario.gateways == nil else {
-            throw .configuration(
+            throw LaunchError.configuration(
                 "'banks: instant', 'windows' and 'gateways' would change the cluster in \(workspace.root) for good: "
                     + "give the scenario a 'cluster' of its own")
         }
+        if testbed.isElsewhere { return try await checkElsewhere() }
         let steps = scenario.steps.filter(\.fault.kind.isInsideNode).map { "\($0.number)" }
         guard !steps.isEmpty, try !workspace.state().allowFaults else { return }
-        throw .configuration(
+        throw LaunchError.configuration(
             "the nodes in \(workspace.root) allow no network, disk or clock faults: 'suanpan cluster restart all "
                 + "--allow-faults\(workspace.flag)' changes this. Or leave out the faults that need it: add --without "
                 + steps.joined(separator: ","))
+    }
+
+    /// Throws an error if the scenario needs what is not possible from another machine.
+    private func checkElsewhere() async throws {
+        let impossible = scenario.steps.filter(\.fault.kind.needsNodesHere)
+        guard impossible.isEmpty else {
+            let kinds = Set(impossible.map(\.fault.kind.rawValue)).sorted().joined(separator: ", ")
+            throw LaunchError.configuration(
+                "the nodes run on other machines, so these faults are not possible: \(kinds). Leave them out: add "
+                    + "--without \(impossible.map { "\($0.number)" }.joined(separator: ","))")
+        }
+        guard scenario.steps.contains(where: { $0.fault.kind.isInsideNode || $0.fault.kind == .kill }) else { return }
+        let closed = try await testbed.status().nodes.filter { $0.accepted != nil && $0.faults == nil }
+        if !closed.isEmpty { throw LaunchError.faultsDisabled(on: closed.map { NodeID($0.id) }) }
     }
 }

@@ -47,6 +47,11 @@ struct InjectedFault {
         record = RunRecord.Fault(
             number: step.number, kind: kind, text: text, mechanism: active.way, nodes: active.nodes,
             begin: clock.seconds(at: WallTime(active.since)))
+        // Nobody here can see their processes. The fault has begun only because their connections have ended.
+        if kind == .kill, status.isElsewhere == true {
+            record.mechanism = "request"
+            record.evidence.append("\(active.nodes.map { NodeID($0) }.named): connection ended")
+        }
     }
 
     // MARK: - Evidence that the fault was there

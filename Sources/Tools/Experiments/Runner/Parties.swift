@@ -33,8 +33,11 @@ final class Parties {
         Set(scenario.steps.compactMap { if case .bank(let bank) = $0.fault { bank } else { nil } }).sorted()
     }
 
+    /// Whether the cluster runs simulated banks of its own.
+    private var hasBanks: Bool { get throws { try testbed.workspace.state().hasBanks && !testbed.isElsewhere } }
+
     func start() async throws {
-        if let banks = scenario.banks, try testbed.isOwn || !testbed.workspace.state().hasBanks {
+        if let banks = scenario.banks, try testbed.isOwn || !hasBanks {
             try await start(banks)
         }
         if let seconds = scenario.windows {
@@ -54,7 +57,7 @@ final class Parties {
         let apart = failingBanks.map(\.description)
         let others = options + (apart.isEmpty ? [] : ["--except", apart.joined(separator: ",")])
         // The cluster's own banks are the usual ones. Others take their place.
-        if try !others.isEmpty || !testbed.workspace.state().hasBanks { try await start(.banks(others)) }
+        if try !others.isEmpty || !hasBanks { try await start(.banks(others)) }
         for bank in apart { try await start(.banks(name: "bank-\(bank)", options + ["--participants", bank])) }
     }
 

@@ -38,8 +38,8 @@ extension Run {
         run.load.cpuMicrosPerTransaction = run.perPayment(run.sum(\.cpu.total)) / 1_000
         run.warmUpAccepted = load.warmUp.reduce(0) { $0 + $1.accepted }
         run.started = clock.wall.milliseconds
-        run.conditions = ["machine": Host.machine]
-        run.conditions["file system"] = FileSystem.of(testbed.workspace.root)?.type
+        run.conditions = ["machine": testbed.isElsewhere ? Host.elsewhere : Host.machine]
+        if !testbed.isElsewhere { run.conditions["file system"] = FileSystem.of(testbed.workspace.root)?.type }
         (run.nodeSpans, run.leaderSpans) = sampler.spans
         if let recorded = load.acceptances?.recorded(since: clock.start) {
             let end = Clocks.monotonic()
@@ -47,7 +47,7 @@ extension Run {
                 RunRecord.Series(shard: $0, counts: recorded.hundredths(of: ShardID($0), from: clock.start, to: end))
             }
         }
-        run.logs = logLines(near: run.faults)
+        run.logs = await logLines(near: run.faults)
         (run.accepted, run.rejected) = (result.accepted, result.rejectedCount)
         (run.refused, run.unknown) = (result.refusedCount, result.unknown)
         for (outcome, figures) in result.apart {
@@ -60,9 +60,10 @@ extension Run {
     }
 
     /// What the nodes have logged around the faults.
-    private func logLines(near faults: [RunRecord.Fault]) -> [RunRecord.LogLine] {
-        let lines = logs.indices.flatMap { position in
-            logs[position].lines.next().split(separator: "\n").compactMap { line in
+    private func logLines(near faults: [RunRecord.Fault]) async -> [RunRecord.LogLine] {
+        var lines: [RunRecord.LogLine] = []
+        for position in logs.indices {
+            lines += await logs[position].lines.next().split(separator: "\n").compactMap { line in
                 RunRecord.LogLine(String(line), of: logs[position].node.rawValue, start: clock.wall.milliseconds)
             }
         }

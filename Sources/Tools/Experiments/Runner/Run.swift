@@ -55,13 +55,15 @@ final class Run {
         record = RunRecord(
             scenario, nodes: nodes.map { .init(id: $0.id.rawValue, city: $0.city) },
             shards: testbed.topology.shardCount)
-        logs = (scenario.steps.isEmpty ? [] : nodes).map { node in
+        var followed: [(node: NodeID, lines: NodeLogs)] = []
+        for node in scenario.steps.isEmpty ? [] : nodes {
             var lines = NodeLogs([node.id], in: testbed.workspace, lines: 0)
             // From now on, it has only what is new.
-            _ = lines.next()
-            return (node.id, lines)
+            _ = await lines.next()
+            followed.append((node.id, lines))
         }
-        meter = try RunMeter(testbed)
+        logs = followed
+        meter = RunMeter(testbed)
         sampler = ClusterSampler(try await testbed.status())
         let plan = scenario.load.plan(isOpen: experiment.heals && !scenario.steps.isEmpty)
         var configuration = try await testbed.workspace.loadConfiguration(plan: plan, asBureau: true)
@@ -167,7 +169,7 @@ final class Run {
         for position in faults.indices where !faults[position].isOver { try await watch(position, sample) }
         if faults.allSatisfy(\.isOver), sample.status.nodes.allSatisfy({ $0.state == .stopped }) {
             record.lastingOutage =
-                "all nodes have ended: see \(testbed.workspace.logFile(testbed.topology.nodes[0].id))"
+                "all nodes have ended: see \(testbed.log(of: testbed.topology.nodes[0].id))"
         }
     }
 
@@ -205,7 +207,7 @@ final class Run {
         let stopped = sampler.last.status.nodes.filter { $0.state == .stopped }.map { NodeID($0.id) }
         var reasons: [String] = []
         if !silent.isEmpty { reasons.append("\(silent.named) accepted nothing for \(Int(Self.timeout)) s") }
-        if !stopped.isEmpty { reasons.append("\(stopped.named) ended: see \(testbed.workspace.logFile(stopped[0]))") }
+        if !stopped.isEmpty { reasons.append("\(stopped.named) ended: see \(testbed.log(of: stopped[0]))") }
         if reasons.isEmpty { reasons = ["some nodes did not catch up within \(Int(Self.timeout)) s"] }
         record.lastingOutage = reasons.joined(separator: "; ")
     }

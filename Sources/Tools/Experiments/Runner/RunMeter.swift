@@ -1,16 +1,15 @@
+import ClearingModel
 import LocalCluster
 
 /// Measures what the processes of a testbed, this process and the whole machine use.
 struct RunMeter {
     private let testbed: Testbed
-    private let state: ClusterState
     /// The first and the newest reading of each process. A node that starts again is another process.
     private var readings: [(name: String, pid: Int32, first: ProcessUse, last: ProcessUse)] = []
     private var (own, host, throttledSeconds) = (ProcessUse(), HostTime(), 0.0)
 
-    init(_ testbed: Testbed) throws {
+    init(_ testbed: Testbed) {
         self.testbed = testbed
-        state = try testbed.workspace.state()
     }
 
     mutating func begin() async throws {
@@ -21,20 +20,30 @@ struct RunMeter {
     }
 
     mutating func read(_ children: [ChildStatus]) async {
+        let awake = children.filter { $0.isRunning && !$0.isPaused }.compactMap(\.node)
+        let nodes = try? Nodes(of: testbed.workspace, testbed.topology)
+        let pages = await nodes?.metrics(of: testbed.isElsewhere ? nil : awake) ?? [:]
+        if testbed.isElsewhere { for (node, page) in pages { read(node, ProcessUse(metrics: page)) } }
         for child in children where child.isRunning {
             guard var use = ProcessUse.of(child.pid) else { continue }
             let earlier = readings.firstIndex { $0.pid == child.pid }
             // Without its metrics, a node keeps the counters that it had.
             if let earlier { use.syncs = readings[earlier].last.syncs }
-            if !child.isPaused, let admin = child.node.flatMap(state.node)?.admin {
-                await use.readMetrics(admin: admin)
-            }
+            if let page = child.node.flatMap({ pages[$0] }) { use.syncs = ProcessUse(metrics: page).syncs }
             if let earlier {
                 readings[earlier].last = use
             } else {
                 readings.append((child.name, child.pid, ProcessUse(), use))
             }
         }
+    }
+
+    /// For a node on another machine. If it has used less than before, it has started again.
+    private mutating func read(_ node: NodeID, _ use: ProcessUse) {
+        let name = Child.node(node).name
+        guard let earlier = readings.lastIndex(where: { $0.name == name }), readings[earlier].last.cpu.total <= use.cpu.total
+        else { return readings.append((name, 0, ProcessUse(), use)) }
+        readings[earlier].last = use
     }
 
     mutating func end(into record: inout RunRecord) async throws {

@@ -27,7 +27,7 @@ extension RunRecord {
             RunFigure("latency, p99.9", load.p999Ms, .low, Readable.milliseconds),
             RunFigure("latency, longest", load.maxMs, .low, Readable.milliseconds),
             RunFigure("CPU time per payment", load.cpuMicrosPerTransaction) { "\(Fixed($0, 2)) µs" },
-            RunFigure("lost payments", audit.map { Double($0.missing) }, .zero, Readable.whole),
+            RunFigure("lost payments", lost.map { Double($0) }, .zero, Readable.whole),
             RunFigure("duplicated payments", audit.map { Double($0.duplicated) }, .zero, Readable.whole),
             RunFigure("payments with unknown outcome", Double(unknown), .zero, Readable.whole),
         ]

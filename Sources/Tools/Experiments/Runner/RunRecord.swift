@@ -183,6 +183,8 @@ package struct RunRecord: Codable, Sendable {
     /// What else has gone wrong. Each of them fails the run.
     package var failures: [String] = []
     package var audit: AuditReport?
+    /// In place of `audit`, if the nodes run on other machines.
+    package var confirmation: Confirmation?
     package var interrupted = false
 
     package init(_ scenario: Scenario, nodes: [Node], shards: Int) {

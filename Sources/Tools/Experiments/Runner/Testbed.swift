@@ -15,6 +15,8 @@ package struct Testbed: Sendable {
     package let topology: ClusterTopology
     /// Runs the supervisor until it is cancelled. `nil` if the cluster ran already.
     private let owner: Task<Void, any Error>?
+    /// Whether the nodes run on other machines.
+    package private(set) var isElsewhere = false
 
     package var workspace: Workspace { supervisor.workspace }
     /// A place for the journal of a load. It is removed with the cluster.
@@ -83,9 +85,9 @@ package struct Testbed: Sendable {
         }
     }
 
-    /// Takes a cluster that runs. Ends its faults, and returns when it is healthy.
+    /// Takes a cluster that runs. Ends its faults, and returns when it is healthy. If its nodes run elsewhere, call this
+    /// inside `Supervisor.visit`.
     package static func attach(to workspace: Workspace, log: @escaping Log = { _ in }) async throws -> Testbed {
-        try workspace.requireNodesHere()
         try workspace.requireRunning()
         let supervisor = SupervisorClient(workspace, progress: log)
         if let other = try await supervisor.faults().compactMap(\.keeper).first {
@@ -95,7 +97,8 @@ package struct Testbed: Sendable {
         }
         for fault in try await supervisor.heal() { log("ended, because it was left behind: \(fault.text)") }
         try await cancelWhenGracefulShutdown { try await supervisor.awaitHealth() }
-        return Testbed(supervisor: supervisor, topology: try workspace.topology(), owner: nil)
+        return try Testbed(
+            supervisor: supervisor, topology: Nodes(of: workspace).topology, owner: nil, isElsewhere: workspace.isElsewhere())
     }
 
     /// Stops and removes the testbed of an earlier run. Throws an error if the workspace has any other cluster.
@@ -116,6 +119,9 @@ package struct Testbed: Sendable {
     }
 
     // MARK: - Between experiments
+
+    /// Where people find the log of a node.
+    func log(of node: NodeID) -> String { isElsewhere ? "the log on the machine of node \(node)" : workspace.logFile(node) }
 
     package func status() async throws -> ClusterStatus { try await supervisor.status() }
 

@@ -7,7 +7,7 @@ import Workload
 
 /// What a load and an audit need to know about a cluster.
 extension Workspace {
-    /// - Parameter asBureau: whether the load has one certificate for all institutions.
+    /// - Parameter asBureau: whether the load has one certificate for all institutions, if it can be issued here.
     package func loadConfiguration(plan: LoadPlan, asBureau: Bool = false) async throws -> LoadConfiguration {
         let state = try state()
         try requireRunning()
@@ -26,7 +26,7 @@ extension Workspace {
         let institutions = population.instructing.map(\.participant)
         var configuration = LoadConfiguration(
             topology: try topology(),
-            identities: try asBureau
+            identities: try asBureau && certificates.canIssue
                 ? Access.bureaus(for: certificates.participants.filter { !atGateway.contains($0) }, self)
                 : Access.identities(institutions, self),
             population: population, plan: plan)

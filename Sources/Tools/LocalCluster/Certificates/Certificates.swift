@@ -21,6 +21,8 @@ package struct Certificates: Hashable, Sendable {
     package func key(_ name: String) -> String { "\(directory)/\(name).key" }
     package var authority: String { certificate("ca") }
     package var revoked: String { certificate("revoked") }
+    /// Whether the key of the authority is here.
+    package var canIssue: Bool { FileStore.exists(key("ca")) }
     /// Only its holder changes certificates, or `gateway.yaml`.
     package var lockFile: String { "\(directory)/lock" }
     package static func name(of node: NodeID) -> String { "node-\(node)" }
@@ -88,7 +90,7 @@ extension Certificates {
 
     /// The authority that issues and revokes certificates.
     func issuer() throws(LaunchError) -> CertificateAuthority {
-        guard FileStore.exists(key("ca")) else {
+        guard canIssue else {
             throw .configuration(
                 "\(key("ca")) is missing, and without it nobody can issue or revoke certificates. Use the workspace in "
                     + "which the cluster was made, or bring the file back. If it is lost for good, "

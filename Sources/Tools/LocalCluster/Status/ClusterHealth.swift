@@ -79,16 +79,20 @@ extension ClusterStatus {
 
     private var healthWithoutFaults: ClusterHealth {
         if nodes.allSatisfy({ $0.state == .stopped }) {
-            return ClusterHealth(level: .down, reasons: ["no node is running: suanpan cluster up"])
+            let elsewhere = "no node can be reached: check the network, and start the nodes on their machines"
+            return ClusterHealth(
+                level: .down, reasons: [isElsewhere == true ? elsewhere : "no node is running: suanpan cluster up"])
         }
         var reasons = certificateReasons
         let cures: [(NodeState, String?)] = [
             (.stopped, "restart"), (.paused, "unpause"), (.unresponsive, "restart"), (.starting, nil),
         ]
         for (state, command) in cures {
-            reasons += line(state.rawValue, command) { $0.state == state && $0.disk == nil && !lost($0).isEmpty }
+            reasons += line(state.rawValue, command) {
+                $0.state == state && $0.disk == nil && $0.why == nil && !lost($0).isEmpty
+            }
         }
-        reasons += diskReasons + dayReasons + notVotingReasons
+        reasons += silenceReasons + diskReasons + dayReasons + notVotingReasons
         reasons += line("catching up") { $0.notVoting.isEmpty && isBehind($0) && fetchingRuns($0).isEmpty }
         for node in accepted where !fetchingRuns(node).isEmpty {
             let shards = ShardList(fetchingRuns(node))
@@ -144,8 +148,16 @@ extension ClusterStatus {
     private func line(_ problem: String, _ command: String? = nil, where hasProblem: (Node) -> Bool) -> [String] {
         let ids = accepted.filter(hasProblem).map { NodeID($0.id) }
         guard !ids.isEmpty else { return [] }
-        let advice = command.map { "suanpan cluster \($0) \(ids.target)" } ?? "wait"
+        let elsewhere = isElsewhere == true ? "check the network, and \(ids.count == 1 ? "its machine" : "their machines")" : nil
+        let advice = command.map { elsewhere ?? "suanpan cluster \($0) \(ids.target)" } ?? "wait"
         return ["\(ids.named) \(ids.count == 1 ? "is" : "are") \(problem): \(advice)"]
+    }
+
+    /// One line for each node that has sent no status, if it is known why. A node that starts says it in a sentence.
+    private var silenceReasons: [String] {
+        accepted.filter { $0.disk == nil }.compactMap { node in
+            node.why.map { node.state == .starting ? $0 : "node \(node.id) is \(node.state): \($0)" }
+        }
     }
 
     /// One line for each node that its peers refuse.

@@ -7,12 +7,12 @@ extension ClusterStatus {
     ///   that the health does not scroll away.
     package func table(in workspace: Workspace, everyShard: Bool = false) -> String {
         let nodeRows = nodes.map { node -> [String] in
-            [
-                String(node.id), node.city.shortened(to: 12), node.dataCentre.shortened(to: 12),
-                String(node.admin.split(separator: ":").last ?? ""), node.pid.map(String.init) ?? "-",
-                node.state.rawValue, ShardList(groups.filter { $0.leader == node.id }.map(\.id)).short,
-            ]
+            let process = [String(node.admin.split(separator: ":").last ?? ""), node.pid.map(String.init) ?? "-"]
+            return [String(node.id), node.city.shortened(to: 12), node.dataCentre.shortened(to: 12)]
+                + (isElsewhere == true ? [node.address.shortened(to: 21)] : process)
+                + [node.state.rawValue, ShardList(groups.filter { $0.leader == node.id }.map(\.id)).short]
         }
+        let place = isElsewhere == true ? ["address"] : ["admin", "pid"]
         var states = everyShard ? [] : shardStates
         if let banks { states.append(["banks", banks.text(in: workspace)]) }
         for gateway in gateways ?? [] {
@@ -24,7 +24,7 @@ extension ClusterStatus {
             states.append(["CPU limit", "\(cpuLimit.cpus) cores per node, throttled for \(seconds) s"])
         }
         return health.text(in: workspace) + "\n"
-            + Table(["node", "city", "data centre", "admin", "pid", "state", "leads"], rows: nodeRows).text + "\n"
+            + Table(["node", "city", "data centre"] + place + ["state", "leads"], rows: nodeRows).text + "\n"
             + (everyShard ? shardRows.text : "") + Table(rows: states).text
     }
 

@@ -6,9 +6,9 @@ import Wire
 package struct ClusterStatus: Codable, Hashable, Sendable {
     package enum NodeState: String, Codable, Sendable {
         case running
-        /// The node reads its disk, or a command restarts it.
+        /// The node reads its disk or waits with an empty one, or a command restarts it.
         case starting
-        /// The process is alive, but its admin port does not respond.
+        /// The node does not respond, although its process may be alive.
         case unresponsive
         case paused
         case stopped
@@ -42,6 +42,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var certificate: NodeStatus.NotVoting?
         /// The shards in which its replica is not whole: it lacks runs, or has found them damaged. `nil` = none.
         package var lacksRuns: [UInt16]?
+        /// Why it has sent no status, if its state does not say it.
+        package var why: String?
     }
 
     package struct NotVoting: Codable, Hashable, Sendable {
@@ -129,43 +131,50 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     package var blockers: [Blocked]?
     /// The last settled window; `nil` = no node responds.
     package var settledWindow: UInt32?
+    /// True if the nodes run on other machines; otherwise `nil`.
+    package var isElsewhere: Bool?
 
     /// - Parameters:
     ///   - supervision: `nil` = no process runs.
-    ///   - reports: of the nodes that have responded.
+    ///   - replies: of the nodes that were queried.
     package static func of(
-        _ state: ClusterState, _ topology: ClusterTopology, _ supervision: Supervision?, reports: [NodeStatus]
+        _ state: ClusterState, _ topology: ClusterTopology, _ supervision: Supervision?,
+        replies: Nodes.Replies<NodeStatus>
     ) -> ClusterStatus {
-        var nodes = state.nodes.map { node -> Node in
-            let process = supervision?[node.nodeID].flatMap { $0.isRunning ? $0 : nil }
-            let report = reports.first { $0.node == node.id }
+        let (reports, isElsewhere) = (replies.reports, supervision?.isElsewhere ?? state.isElsewhere(topology))
+        var nodes = topology.nodes.map { node -> Node in
+            let process = supervision?[node.id].flatMap { $0.isRunning ? $0 : nil }
+            let report = try? replies[node.id]?.get()
+            let error: NodeError? = if case .failure(let error) = replies[node.id] { error } else { nil }
             let nodeState: NodeState =
                 if process?.isPaused == true {
                     .paused
                 } else if let report, report.ready {
                     .running
-                } else if supervision?.restarting == node.nodeID || report != nil {
+                } else if supervision?.restarting == node.id || report != nil || error?.state == .starting {
                     .starting
                 } else if let process {
                     Clocks.monotonic().rawValue - process.started < timeout ? .starting : .unresponsive
                 } else {
-                    .stopped
+                    isElsewhere ? error?.state ?? .stopped : .stopped
                 }
             let lacking = (report?.shards ?? []).filter { $0.missingRunRecords != nil }.map(\.id)
             return Node(
-                id: node.id, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
-                address: "\(node.address):\(node.port)", admin: "http://127.0.0.1:\(node.admin)",
+                id: node.id.rawValue, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
+                address: "\(node.address):\(node.port)", admin: "http://127.0.0.1:\(node.adminPort)",
                 notVoting: report?.shards.compactMap { shard in
                     shard.notVoting.map { NotVoting(shard: shard.id, reason: $0) }
                 } ?? [],
                 accepted: report?.accepted, lag: nil, freeBytes: report?.freeBytes, disk: nil, faults: report?.faults,
-                speed: report?.speed, lacksRuns: lacking.isEmpty ? nil : lacking)
+                speed: report?.speed, lacksRuns: lacking.isEmpty ? nil : lacking,
+                why: error?.state == nodeState && nodeState != .stopped && error != .timeout ? error?.description : nil)
         }
         let groups = topology.placements.map { group($0, reports: reports) }
         let lags = lags(groups, reports: reports)
         for index in nodes.indices { nodes[index].lag = lags[nodes[index].id] }
         var status = ClusterStatus(nodes: nodes, shards: Array(groups.dropFirst()), directory: groups[0])
-        if state.hasBanks, nodes.contains(where: { $0.state != .stopped }) {
+        if isElsewhere { status.isElsewhere = true }
+        if state.hasBanks, !isElsewhere, nodes.contains(where: { $0.state != .stopped }) {
             let process = supervision?[Child.banks().name].flatMap { $0.isRunning ? $0 : nil }
             status.banks = Banks(pid: process?.pid, authorising: process == nil ? 0 : process?.report?.participants)
         }
@@ -276,6 +285,9 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
             .filter(shard.replicas.contains)
     }
 
+    /// Whether a node takes faults of links, disks and clocks.
+    package var allowsFaults: Bool { nodes.contains { $0.faults != nil } }
+
     /// All groups, the directory first.
     package var groups: [Group] { [directory] + shards }
     package var leaderless: [Group] { groups.filter { $0.leader == nil } }
@@ -285,5 +297,16 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     /// The groups that do not use this version of the directory yet.
     package func groups(behind version: DirectoryVersion) -> [Group] {
         groups.filter { $0.leader == nil || $0.directoryVersion < version.rawValue }
+    }
+}
+
+extension NodeError {
+    /// What it says about a node whose process nobody can see.
+    fileprivate var state: ClusterStatus.NodeState {
+        switch self {
+        case .unreachable, .lost: .stopped
+        case .refused(let refusal) where refusal.code == .unavailable: .starting
+        case .refused, .certificate, .timeout: .unresponsive
+        }
     }
 }

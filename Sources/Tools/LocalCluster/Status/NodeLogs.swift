@@ -1,24 +1,48 @@
 import ClearingModel
 import Glibc
 import Text
+import Wire
 
 /// The logs of several nodes and gateways as one text, in the order of time.
+///
+/// Here they are files, which outlive their processes. A node elsewhere sends the lines that it has in memory.
 package struct NodeLogs {
     private var logs: [LogFile]
+    /// `nil` if the nodes run here.
+    private let elsewhere: Nodes?
     /// Columns for the number of the node before each line; 0 = the text of a single node has no numbers.
     private let width: Int
+    /// The nodes elsewhere that did not reply the last time, and why.
+    package private(set) var silent: [(node: NodeID, error: NodeError)] = []
 
     /// - Parameter lines: how many of the last lines of each log the first text has.
     package init(_ nodes: [NodeID], gateways: [Int] = [], in workspace: Workspace, lines: Int) {
-        logs = nodes.map { LogFile(label: "\($0)", path: workspace.logFile($0), lastLines: lines) }
+        elsewhere = (try? workspace.isElsewhere()) == true ? try? Nodes(of: workspace) : nil
+        logs = nodes.map { LogFile(label: "\($0)", node: $0, path: workspace.logFile($0), lastLines: lines) }
         logs += gateways.map { LogFile(label: "g\($0)", path: Child.gateway($0).log(in: workspace), lastLines: lines) }
         width = logs.count > 1 ? logs.map(\.label.count).max() ?? 0 : 0
     }
 
-    /// The lines that are new since the last call; empty if there are none. The files may grow, end and begin again.
-    package mutating func next() -> String {
+    private func fetch() async -> Nodes.Replies<String> {
+        guard let elsewhere else { return [:] }
+        let cursors = Dictionary(logs.compactMap { log in log.node.map { ($0, JSON.text(log.cursor)) } }) { $1 }
+        return await Nodes.each(Array(cursors.keys)) { node throws(NodeError) in
+            try await elsewhere.send(.events, cursors[node] ?? "", to: node)
+        }
+    }
+
+    /// The lines that are new since the last call; empty if there are none. The logs may grow, end and begin again.
+    package mutating func next() async -> String {
+        let replies = await fetch()
         var lines: [LogFile.Line] = []
-        for place in logs.indices { lines += logs[place].next() }
+        silent = []
+        for (place, log) in logs.enumerated() {
+            switch log.node.flatMap({ replies[$0] }) {
+            case nil: lines += logs[place].next()
+            case .success(let page): lines += logs[place].take(try? JSON.decode(from: page.utf8))
+            case .failure(let error): silent += log.node.map { [($0, error)] } ?? []
+            }
+        }
         // The sort is stable, so that lines of one node never change their order.
         return lines.sorted { $0.time < $1.time }.map { line in
             let pad = String(repeating: " ", count: max(0, width - line.label.count))
@@ -43,12 +67,28 @@ private struct LogFile {
 
     /// `3` for a node, and `g1` for a gateway.
     let label: String
+    var node: NodeID?
     let path: String
     /// Set until the file was read for the first time.
     var lastLines: Int?
     /// Everything before this place in the file was read.
     var offset = 0
+    /// The same in the memory of a node elsewhere.
+    var cursor = LogCursor()
     var time = ""
+
+    mutating func take(_ page: LogPage?) -> [Line] {
+        guard let page else { return [] }
+        cursor = page.next
+        return page.lines.suffix(lastLines.take() ?? .max).map { line($0) }
+    }
+
+    private mutating func line(_ text: String) -> Line {
+        // The lines of a crash have no time. They stay behind the line before them.
+        let parts = LogFormat.split(text)
+        if let parts { time = max(time, String(parts.time)) }
+        return Line(label: label, time: time, text: text, format: parts?.format)
+    }
 
     /// The lines that are complete now.
     mutating func next() -> [Line] {
@@ -63,12 +103,8 @@ private struct LogFile {
         let bytes = FileStore.bytes(of: file, from: offset, to: size)
         guard let end = bytes.lastIndex(of: Self.newline) else { return [] }
         offset += end + 1
-        return bytes[..<end].split(separator: Self.newline, omittingEmptySubsequences: false).map { line in
-            let text = String(decoding: line, as: UTF8.self)
-            // The lines of a crash have no time. They stay behind the line before them.
-            let parts = LogFormat.split(text)
-            if let parts { time = max(time, String(parts.time)) }
-            return Line(label: label, time: time, text: text, format: parts?.format)
+        return bytes[..<end].split(separator: Self.newline, omittingEmptySubsequences: false).map {
+            line(String(decoding: $0, as: UTF8.self))
         }
     }
 

@@ -140,6 +140,8 @@ package struct Supervision: Codable, Sendable {
     var restarting: NodeID?
     /// The CPU limit of each node in cores; `nil` = none.
     var cpus: Double?
+    /// Whether the nodes run on other machines. Then none of them is a child.
+    package internal(set) var isElsewhere = false
     var phase = Phase.new
     /// How many changes are under way, or wait for their turn.
     var changes = 0
@@ -154,7 +156,7 @@ package struct Supervision: Codable, Sendable {
     /// Whether all nodes have ended, and none is about to start. A fault that ends in time, or with its experiment,
     /// will start its nodes again.
     package var isIdle: Bool {
-        phase == .running && changes == 0 && runningNodes.isEmpty
+        phase == .running && changes == 0 && runningNodes.isEmpty && !isElsewhere
             && faults.allSatisfy { $0.nodes.isEmpty || $0.until == nil && $0.keeper == nil }
     }
     package var isStopping: Bool { phase == .stopping || phase == .stopped }

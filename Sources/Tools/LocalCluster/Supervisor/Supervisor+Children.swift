@@ -13,6 +13,7 @@ extension Supervisor {
     /// Only then may a child be paused: otherwise it could outlive its supervisor.
     func launch(_ children: [Child]) async throws {
         try requireRunning()
+        if let node = children.compactMap(\.node).first { try requireNodesHere(node) }
         // After `cluster recover`, the data of such a node contradicts that of its shards.
         for node in try workspace.state().nodes where children.contains(.node(node.nodeID)) {
             if workspace.isGivenUp(node), let error = workspace.refusal(of: node) { throw error }
@@ -201,8 +202,6 @@ extension Supervisor {
         guard let parent = getenv(variable).flatMap({ Int32(String(cString: $0)) }) else { return }
         unsetenv(variable)
         guard suanpan_die_with_parent(parent) != 0 else { _exit(1) }
-        // A node gets this signal when its faults change, perhaps before it can handle it.
-        Glibc.signal(SIGUSR1, SIG_IGN)
         pipe.store(fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3), ordering: .relaxed)
         dup2(STDERR_FILENO, STDOUT_FILENO)
         send(nil)

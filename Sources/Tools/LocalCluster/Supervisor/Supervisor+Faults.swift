@@ -2,6 +2,7 @@ import CPlatform
 import ClearingModel
 import Faults
 import Glibc
+import Wire
 
 /// Injects faults, and heals them. The supervisor knows no kinds of faults: it does what an `ActiveFault` says.
 extension Supervisor {
@@ -27,14 +28,18 @@ extension Supervisor {
         newestFault += 1
         let number = newestFault
         (new.number, new.keeper) = (number, keeper)
+        // Nodes elsewhere have had other supervisors. Their revisions must go on growing.
+        for node in status.nodes where nodeFaults[NodeID(node.id)] == nil {
+            nodeFaults[NodeID(node.id), default: NodeFaults()].revision = node.faults?.revision ?? 0
+        }
         do {
-            let changed = try workspace.writeNodeFaults(now.faults + [new])
+            let changed = try setNodeFaults(now.faults + [new])
             // Not earlier: writing takes a moment on a busy disk.
             new.since = suanpan_wall_microseconds()
             new.until = duration.map { new.since + UInt64($0 / .microseconds(1)) }
             now.faults.append(new)
             try await act(new)
-            await reloadFaults(on: changed)
+            if let refusal = await sendFaults(to: changed) { throw refusal }
         } catch {
             _ = try? await heal { $0.number == number }
             throw error
@@ -52,6 +57,7 @@ extension Supervisor {
     private func act(_ fault: ActiveFault) async throws {
         let nodes = fault.nodes.map { NodeID($0) }
         switch fault.action {
+        case .kill where now.isElsewhere && !nodes.isEmpty: try await crash(nodes)
         case .kill: await kill(fault.holds)
         case .wipe:
             await kill(fault.holds)
@@ -77,31 +83,33 @@ extension Supervisor {
     /// nodes have caught up.
     func heal(_ isMeant: @Sendable (ActiveFault) -> Bool) async throws -> [ActiveFault] {
         let ended = now.faults.filter(isMeant)
-        let changed = try workspace.writeNodeFaults(now.faults.filter { !isMeant($0) })
+        let changed = try setNodeFaults(now.faults.filter { !isMeant($0) })
         now.faults.removeAll(where: isMeant)
         for fault in ended { faultTasks.removeValue(forKey: fault.number)?.cancel() }
         // A process that has lost its power never continues.
         await kill(ended.filter { $0.action == .powerOff }.flatMap(\.holds))
         let free = Set(ended.flatMap(\.holds)).filter { now.fault(stopping: $0) == nil }
         signal(Array(free), SIGCONT)
-        // Nodes that start read their files without a signal.
-        await reloadFaults(on: changed)
+        await sendFaults(to: changed)
         let nodes = try workspace.state().nodes.filter { !workspace.isGivenUp($0) }
             .map { Child.node($0.nodeID) }.filter { free.contains($0.name) }
         let others = now.children.filter { $0.node == nil && free.contains($0.name) }.map(\.child)
-        if now.phase == .running { try await launch(nodes + others) }
+        if now.phase == .running { try await launch(now.isElsewhere ? others : nodes + others) }
         return ended
     }
 
     /// Ends all faults because the whole cluster stops. Starts no child.
     func forgetFaults() async {
-        for fault in now.faults { progress("ended with the cluster: \(fault.text)") }
+        for fault in now.faults { progress("ended\(now.isElsewhere ? "" : " with the cluster"): \(fault.text)") }
         for task in faultTasks.values { task.cancel() }
         (now.faults, faultTasks) = ([], [:])
         // Only a node that is not paused, and whose disk works, can stop gracefully. If the files cannot be written,
         // for example to a full disk, that must not keep the nodes running.
         signal(now.children.map(\.name), SIGCONT)
-        await reloadFaults(on: (try? workspace.writeNodeFaults([])) ?? [])
+        _ = try? setNodeFaults([])
+        await sendFaults(to: Array(unconfirmed))
+        renewal.take()?.cancel()
+        (nodeFaults, unconfirmed) = ([:], [])
     }
 
     /// A manual command overrides a fault. From now on, no fault stops or starts these children.

@@ -5,19 +5,58 @@ import Wire
 
 /// Network, disk and clock faults, which nodes inject into themselves. Their `node.yaml` must allow it.
 extension Supervisor {
-    /// Signals nodes to reload their faults, and waits until they have them, but at most a second. Nodes that are down
-    /// or paused read them when they are back.
-    func reloadFaults(on nodes: [NodeID]) async {
-        var waiting = ((try? workspace.state())?.nodes ?? []).filter { nodes.contains($0.nodeID) }
-        _ = try? await waitUntil(every: .milliseconds(5), for: .seconds(1)) {
-            // All signals leave before the first status query, so that a link fails at both ends at the same time.
-            signal(waiting.map { Child.node($0.nodeID).name }, SIGUSR1)
-            waiting.removeAll { now[$0.nodeID].map { !$0.isRunning || Self.isPaused($0.pid) } ?? true }
-            for report in await NodeStatus.fetch(waiting) {
-                let newest = workspace.faults(of: NodeID(report.node)).revision
-                if report.faults?.revision ?? newest == newest { waiting.removeAll { $0.id == report.node } }
+    /// Computes what each node has to inject because of these faults. A node that starts here reads it from its file.
+    /// Returns the nodes for which it has changed.
+    func setNodeFaults(_ active: [ActiveFault]) throws(LaunchError) -> [NodeID] {
+        var changed: [NodeID] = []
+        for node in Set(nodeFaults.keys).union(active.flatMap(\.parts).map { NodeID($0.node) }).sorted() {
+            let old = nodeFaults[node] ?? NodeFaults()
+            var new = active.faults(of: node.rawValue)
+            new.revision = old.revision
+            guard new != old else { continue }
+            new.revision += 1
+            if !now.isElsewhere, FileStore.exists(workspace.nodeDirectory(node)) {
+                try FileStore.replace(workspace.nodeFaultFile(node), with: JSON.text(new) + "\n")
             }
-            return waiting.isEmpty
+            nodeFaults[node] = new
+            unconfirmed.insert(node)
+            changed.append(node)
+        }
+        return changed
+    }
+
+    /// Sends nodes their faults, all at once, so that a link fails at both ends at the same time. Waits for a second at
+    /// most. Nodes that are down or paused get them when they are back.
+    ///
+    /// - Returns: why a node has refused them; `nil` = none has.
+    @discardableResult
+    func sendFaults(to ids: [NodeID]) async -> LaunchError? {
+        if renewal == nil, !ids.isEmpty, now.phase == .running { renewal = Task { await renewLeases() } }
+        let awake = ids.filter { now[$0].map { $0.isRunning && !Self.isPaused($0.pid) } ?? now.isElsewhere }
+        guard !awake.isEmpty, let nodes = try? Nodes(of: workspace) else { return nil }
+        let (sent, owner) = (nodeFaults, leaseOwner)
+        let replies = await Nodes.each(awake) { node throws(NodeError) in
+            try await nodes.send(.fault, JSON.text(FaultLease(sent[node] ?? NodeFaults(), owner: owner)), to: node)
+        }
+        var failure: LaunchError?
+        for (node, reply) in replies {
+            switch reply {
+            case .success: if nodeFaults[node] == sent[node] { unconfirmed.remove(node) }
+            case .failure(.refused(let refusal)) where refusal.code != .unavailable:
+                failure = .failed("node \(node) refuses the fault: \(refusal.message)")
+            case .failure(.certificate(let why)): failure = .failed("node \(node) cannot get the fault: \(why)")
+            case .failure: break
+            }
+        }
+        return failure
+    }
+
+    /// Keeps the faults of the nodes alive, until it is cancelled.
+    private func renewLeases() async {
+        for round in 1... {
+            guard (try? await Task.sleep(for: .milliseconds(100))) != nil else { return }
+            let leased = round % 5 == 0 ? now.faults.flatMap(\.parts).map { NodeID($0.node) } : []
+            await sendFaults(to: Array(unconfirmed.union(leased)))
         }
     }
 
@@ -25,7 +64,12 @@ extension Supervisor {
     func check(_ fault: ActiveFault, _ status: ClusterStatus) throws(LaunchError) {
         let nodes = fault.nodes.map { NodeID($0) }
         func runs(_ name: String) -> Bool { now[name]?.isRunning == true || now.fault(stopping: name) != nil }
-        if !fault.holds.isEmpty, !fault.holds.contains(where: runs) {
+        if now.isElsewhere, fault.kind.needsNodesHere {
+            throw .configuration(
+                "no \(fault.text), because the nodes run on other machines. From here, nodes can be killed, and can "
+                    + "get faults of links, disks and clocks")
+        }
+        if !fault.holds.isEmpty, !fault.holds.contains(where: runs), !now.isElsewhere || nodes.isEmpty {
             let target = fault.kind == .gateway ? "gateways" : nodes.isEmpty ? "banks" : nodes.target
             throw .failed(
                 "no \(fault.text), because nothing runs there: 'suanpan cluster restart \(target)\(workspace.flag)' "
@@ -57,10 +101,11 @@ extension Supervisor {
         }
         // A node that responds says whether it has started with the permission.
         let closed = status.nodes.filter { node in
-            fault.parts.contains { $0.node == node.id }
-                && (!state.allowFaults || node.accepted != nil && node.faults == nil)
+            (fault.parts.contains { $0.node == node.id } || now.isElsewhere && fault.action == .kill && fault.nodes.contains(node.id))
+                && (!state.allowFaults && !now.isElsewhere || node.accepted != nil && node.faults == nil)
         }.map { NodeID($0.id) }
         guard !closed.isEmpty else { return }
+        if now.isElsewhere { throw .faultsDisabled(on: closed) }
         let target = closed.count == state.nodes.count ? "all" : closed.target
         throw .configuration(
             "fault injection is disabled on \(closed.named): 'suanpan cluster restart \(target) "
@@ -69,7 +114,7 @@ extension Supervisor {
 }
 
 extension Workspace {
-    /// The faults that a node injects into itself. The node reads this file.
+    /// The faults with which a node starts.
     package func nodeFaultFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/faults.json" }
 
     /// Allows such faults on all nodes from their next start on.
@@ -86,28 +131,17 @@ extension Workspace {
         }
     }
 
-    /// What the file of a node says. Without a file, the node has no faults.
-    func faults(of node: NodeID) -> NodeFaults {
-        (try? JSON.decode(from: FileStore.bytes(nodeFaultFile(node)))) ?? NodeFaults()
-    }
-
-    /// Writes the files of the nodes whose faults have changed. Returns these nodes.
-    func writeNodeFaults(_ active: [ActiveFault]) throws(LaunchError) -> [NodeID] {
-        var changed: [NodeID] = []
-        for node in try state().nodes.map(\.nodeID) {
-            let old = faults(of: node)
-            var new = active.faults(of: node.rawValue)
-            new.revision = old.revision
-            guard new != old else { continue }
-            new.revision += 1
-            try FileStore.replace(nodeFaultFile(node), with: JSON.text(new) + "\n")
-            changed.append(node)
-        }
-        return changed
-    }
-
     /// Call this only while no node runs.
     func removeNodeFaults() throws(LaunchError) {
         for node in try state().nodes { try FileStore.removeAll(nodeFaultFile(node.nodeID)) }
+    }
+}
+
+extension LaunchError {
+    /// For nodes on other machines.
+    package static func faultsDisabled(on nodes: [NodeID]) -> LaunchError {
+        .configuration(
+            "fault injection is disabled on \(nodes.named): set 'allowFaults: true' in each node.yaml, and restart the "
+                + "nodes one at a time")
     }
 }

@@ -2,6 +2,7 @@ import ClearingModel
 import FoundationEssentials
 import Glibc
 import Synchronization
+import Wire
 
 /// Owns the processes and the faults of one local cluster (docs/internals/decisions/0023-supervisor.md).
 ///
@@ -29,6 +30,12 @@ package actor Supervisor {
     /// By the number of a fault: the task that ends it in time, or that does its rolling restart.
     var faultTasks: [Int: Task<Void, Never>] = [:]
     var newestFault = 0
+    /// What each node has to inject into itself, and the nodes that have not confirmed it.
+    var nodeFaults: [NodeID: NodeFaults] = [:]
+    var unconfirmed: Set<NodeID> = []
+    /// Names this supervisor in the leases of its faults.
+    let leaseOwner = UInt64.random(in: 1 ... .max)
+    var renewal: Task<Void, Never>?
     private(set) var cpuLimits: CPULimits?
     private var lastChange: Task<Void, Never>?
     private var stop: Task<[NodeID], Never>?
@@ -63,9 +70,11 @@ package actor Supervisor {
     /// - Parameters:
     ///   - new: the cluster to create first; `nil` = it exists.
     ///   - cpus: the CPU limit of each node in cores.
+    ///   - isElsewhere: whether the nodes run on other machines. See `visit`.
     /// - Throws: `LaunchError.takenOver` if another command has stopped the cluster, which cancels `body`.
     package static func run<Value: Sendable>(
         _ workspace: Workspace, creating new: NewCluster? = nil, cpus: Double? = nil, program: Program = .own,
+        isElsewhere: Bool = false,
         progress: @escaping @Sendable (String) -> Void = { _ in },
         body: @escaping @Sendable (SupervisorClient) async throws -> Value
     ) async throws -> Value {
@@ -77,6 +86,7 @@ package actor Supervisor {
         }
         defer { listener.shutDown() }
         let supervisor = Supervisor(workspace, program, progress)
+        if isElsewhere { await supervisor.beginElsewhere() }
         supervisor.accept(from: listener)
         // Until the nodes listen, this keeps the clusters of other users away from their ports too.
         let ports = PortReservation()
@@ -84,6 +94,14 @@ package actor Supervisor {
         if let new { try await onThread { try workspace.create(new, ports: ports, progress: progress) } }
         if let cpus { try await supervisor.limitCPU(cpus) }
         return try await supervisor.supervise { try await body(SupervisorClient(workspace, progress: progress)) }
+    }
+
+    private func beginElsewhere() { (now.isElsewhere, now.phase) = (true, .running) }
+
+    /// A node that starts here would be a second one with its id.
+    func requireNodesHere(_ node: NodeID? = nil) throws(LaunchError) {
+        let isConnected = try workspace.state().seeds != nil
+        if now.isElsewhere || isConnected { try workspace.requireNodesHere(node: node?.rawValue) }
     }
 
     private func limitCPU(_ cpus: Double) async throws {
@@ -130,6 +148,7 @@ package actor Supervisor {
     /// Starts all nodes that do not run, the banks and the gateways.
     func startAll(progress: @Sendable (String) -> Void) async throws {
         guard !isDown, now.phase != .stopping else { throw LaunchError.notRunning(workspace: workspace.root) }
+        try requireNodesHere()
         // A supervisor that was killed has left the faults of its nodes in their files.
         if now.phase != .running { try workspace.removeNodeFaults() }
         try workspace.readTopology(isStopped: now.runningNodes.isEmpty)

@@ -66,6 +66,8 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var foreign: ForeignParticipants?
     /// The next step of a rotation of the certificate authority; `nil` = none is under way.
     var newAuthority: AuthorityStep?
+    /// Set if `cluster connect` has made the workspace. Then no node runs in it.
+    package var seeds: [Seed]?
     /// An older file lacks this key.
     private var gatewayPorts: [Gateway]?
 
@@ -81,6 +83,9 @@ package struct ClusterState: Codable, Hashable, Sendable {
         self.allowFaults = allowFaults
         self.participants = participants
     }
+
+    /// Whether the nodes run on other machines, unless a supervisor runs them here.
+    func isElsewhere(_ topology: ClusterTopology) -> Bool { seeds != nil || !topology.isOneMachine }
 
     package func node(_ id: NodeID) -> Node? { nodes.first { $0.nodeID == id } }
 

@@ -7,30 +7,28 @@ extension Workspace {
     /// - Parameter topology: saves reading it again.
     package func survey(_ topology: ClusterTopology? = nil) async throws -> ClusterStatus {
         let (known, now) = (try state(), try supervision())
-        let reports = await NodeStatus.fetch(known.nodes.filter { now?[$0.nodeID]?.isAwake ?? false })
+        var nodes = try Nodes(of: self, topology)
+        let replies = await nodes.statuses(known, now)
         try Task.checkCancellation()
-        return ClusterStatus.of(known, try topology ?? self.topology(), now, reports: reports)
+        return ClusterStatus.of(known, nodes.topology, now, replies: replies)
     }
 
     /// What the nodes that run say about themselves.
     package func reports() async throws -> [NodeStatus] {
-        let now = try supervision()
-        return await NodeStatus.fetch(try state().nodes.filter { now?[$0.nodeID]?.isAwake ?? false })
+        var nodes = try Nodes(of: self)
+        return try await nodes.statuses(state(), supervision()).reports
     }
 
     /// Like `survey`. Also inspects the disks and certificates of nodes that are not in sync.
     package func status(_ topology: ClusterTopology? = nil) async throws -> ClusterStatus {
         let known = try state()
         var status = try await survey(topology)
-        for (index, node) in known.nodes.enumerated() where status.nodes[index].state != .running {
-            // A node on an empty disk serves no status, however long it waits.
-            if status.nodes[index].state == .unresponsive, !hasData(node.nodeID) {
-                status.nodes[index].state = .starting
-            }
-            status.nodes[index].disk = diskProblem(of: node, isStopped: status.nodes[index].state == .stopped)
+        for (index, node) in status.nodes.enumerated() where node.state != .running && status.isElsewhere != true {
+            guard let entry = known.node(NodeID(node.id)) else { continue }
+            status.nodes[index].disk = diskProblem(of: entry, isStopped: node.state == .stopped)
         }
-        for (index, node) in known.nodes.enumerated() where !status.isInSync(status.nodes[index]) {
-            status.nodes[index].certificate = certificates.refusal(of: node.nodeID)
+        for (index, node) in status.nodes.enumerated() where !status.isInSync(node) {
+            status.nodes[index].certificate = certificates.refusal(of: NodeID(node.id))
         }
         if let settled = status.settledWindow, let refusal = settlementRefusal(after: settled) {
             status.blockers = (status.blockers ?? []) + [ClusterStatus.Blocked(refusal)]

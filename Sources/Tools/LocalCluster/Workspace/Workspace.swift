@@ -67,7 +67,7 @@ package struct Workspace: Hashable, Sendable {
     /// Whether the nodes run on other machines. Then this machine knows them only through their replies
     /// (docs/operating/deployment.md, "Several machines").
     package func isElsewhere() throws(LaunchError) -> Bool {
-        try !topology().isOneMachine && !isRunning
+        try state().isElsewhere(topology()) && !isRunning
     }
 
     /// Throws an error if there is no cluster, or if its nodes run on other machines. If a command started such a node
@@ -79,14 +79,14 @@ package struct Workspace: Hashable, Sendable {
         let name = node.map { "\($0)" } ?? "N"
         throw .failed(
             "the nodes do not run on this machine. On the machine of node \(name), type 'systemctl restart "
-                + "suanpan-node@\(name)' (or start, or stop). 'curl 127.0.0.1:ADMIN/status' shows its state there; "
-                + "ADMIN is its adminPort. If the nodes belong here, 'suanpan cluster up\(flag)' starts them")
+                + "suanpan-node@\(name)' (or start, or stop). If the nodes belong here, 'suanpan cluster up\(flag)' "
+                + "starts them")
     }
 
     /// Throws an error if the cluster does not run.
     package func requireRunning() throws(LaunchError) {
         guard hasCluster else { throw .noCluster(workspace: root) }
-        if !isRunning, try topology().isOneMachine { throw .notRunning(workspace: root) }
+        if !isRunning, try !state().isElsewhere(topology()) { throw .notRunning(workspace: root) }
     }
 
     /// Reads, changes and writes the state in one step. Other commands on the same workspace wait until the step is

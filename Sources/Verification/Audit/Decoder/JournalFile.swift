@@ -65,3 +65,15 @@ final class JournalFile {
         return memchr(first, 0x0A, chunk.count - start).map { chunk.slice(start, UnsafeRawPointer($0) - first) }
     }
 }
+
+extension Auditor {
+    /// The payments that a journal has as accepted; `nil` if it cannot be read to its end.
+    package static func acceptedPayments(in path: String) -> [TransactionID]? {
+        let findings = Findings()
+        var ids: [TransactionID] = []
+        JournalFile(path, findings: findings)?.forEachLine { line in
+            if case .decided(Outcome.accepted.rawValue) = line.answer { ids.append(TransactionID(line.id)) }
+        }
+        return findings.report.unchecked.isEmpty ? ids : nil
+    }
+}

@@ -1,0 +1,36 @@
+import ArgumentParser
+import CommandSupport
+import LocalCluster
+import Text
+
+struct ClusterConnect: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "connect", abstract: "Make a workspace for a cluster that runs elsewhere.",
+        discussion: """
+            The workspace learns the nodes from the cluster. 'cluster status', 'cluster logs' and the console need \
+            only an operator's certificate. 'load', 'plan --dir' and 'chaos' need those of participants too: see \
+            docs/operating/deployment.md.
+
+            Example:
+              suanpan cluster connect --seed 10.0.1.1:7400 --certificates keys --dir far
+            """)
+
+    @OptionGroup var location: WorkspaceOptions
+    @Option(help: "The address of a node, as HOST:PORT. Repeat it for more.") var seed: [Seed]
+    @Option(
+        help: "The folder with ca.pem, operator.pem and operator.key. The workspace links to it.",
+        completion: .directory)
+    var certificates: String
+
+    func run() async throws {
+        let workspace = location.workspace
+        let topology = try await workspace.connect(to: seed, certificates: certificates)
+        Terminal.out(
+            "connected to cluster \(topology.cluster), which has \(topology.nodes.count.counted("node")): "
+                + "'suanpan cluster status\(workspace.flag)' shows it")
+    }
+}
+
+extension Seed: ExpressibleByArgument {
+    package init?(argument: String) { self.init(argument) }
+}

@@ -1,0 +1,46 @@
+import Audit
+import ClearingModel
+import LocalCluster
+import SuanpanClient
+
+/// What takes the place of the audit if the disks are on other machines: the cluster is queried for every payment that
+/// it has acknowledged as accepted.
+package struct Confirmation: Codable, Hashable, Sendable {
+    package var accepted: UInt64 = 0
+    /// Those that the cluster does not know as accepted any more.
+    package var missing: UInt64 = 0
+    /// Those for which no query had a reply.
+    package var unchecked: UInt64 = 0
+
+    package init() {}
+
+    init(journal: String, in workspace: Workspace) async throws {
+        guard let ids = try await onThread({ Auditor.acceptedPayments(in: journal) }) else {
+            throw LaunchError.failed("the journal \(journal) cannot be read")
+        }
+        let client = try Access.asRegulator(workspace)
+        defer { client.close() }
+        // A shard that is unavailable must not hide what the others know.
+        for ids in Dictionary(grouping: ids, by: { client.topology.slots.route($0) }).values {
+            add(try? await client.query(ids), of: ids.count)
+        }
+    }
+
+    /// - Parameter decisions: `nil` = the query had no reply.
+    package mutating func add(_ decisions: [Decision]?, of count: Int) {
+        accepted += UInt64(count)
+        guard let decisions else { return unchecked += UInt64(count) }
+        for decision in decisions {
+            if decision.status == .expired {
+                unchecked += 1
+            } else if decision.status == .notFound || decision.outcome != .accepted {
+                missing += 1
+            }
+        }
+    }
+}
+
+extension RunRecord {
+    /// The acknowledged payments that are lost; `nil` = nobody has checked it.
+    var lost: UInt64? { audit?.missing ?? confirmation?.missing }
+}

@@ -1,0 +1,97 @@
+import ClearingModel
+import Configuration
+import Glibc
+import TLS
+import Text
+import Wire
+
+/// The address of some node of a cluster, from which a tool learns all others.
+package struct Seed: Codable, Hashable, Sendable, CustomStringConvertible {
+    let host: String
+    let port: UInt16
+
+    /// Reads `HOST:PORT`. An IPv6 address stands in brackets.
+    package init?(_ text: String) {
+        guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[colon...].dropFirst()), port > 0 else {
+            return nil
+        }
+        (host, self.port) = (text[..<colon].filter { $0 != "[" && $0 != "]" }, port)
+        if host.isEmpty { return nil }
+    }
+
+    package var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+}
+
+extension Workspace {
+    /// Makes this the workspace of a cluster that runs elsewhere, or gives such a workspace other seeds.
+    ///
+    /// - Parameter folder: has `ca.pem`, `operator.pem` and `operator.key`. The workspace links to it.
+    package func connect(to seeds: [Seed], certificates folder: String) async throws -> ClusterTopology {
+        let source = Certificates(directory: absolutePath(folder))
+        let cluster = try source.operatorsCluster()
+        let lock = try await WorkspaceLock(self, makesFolder: true)
+        defer { lock.release() }
+        if hasCluster, try state().seeds == nil || state().cluster != cluster.description {
+            throw LaunchError.configuration("there is a cluster in \(root) already: name another --dir")
+        }
+        // 'cluster purge' removes this name. So it must be no more than a link.
+        var status = stat()
+        let isTaken = lstat(certificates.directory, &status) == 0 && status.st_mode & S_IFMT != S_IFLNK
+        guard !isTaken, source != certificates, hasCluster || !FileStore.exists(topologyFile) else {
+            throw LaunchError.configuration(
+                "\(root) has 'certificates' or 'topology.yaml' of its own: name another --dir")
+        }
+        let topology = try await source.map(of: cluster, from: seeds).topology
+        unlink(certificates.directory)
+        guard symlink(source.directory, certificates.directory) == 0 else {
+            throw LaunchError.file(path: certificates.directory, action: "make the link", code: errno)
+        }
+        var state = ClusterState(cluster: cluster.description, nodes: [], allowFaults: false, participants: 0)
+        state.seeds = seeds
+        try FileStore.replace(stateFile, with: JSON.text(state), mode: 0o600)
+        try keep(topology)
+        KnownClusters.add(self, cluster)
+        return topology
+    }
+
+    /// Keeps the nodes of a cluster elsewhere for later commands. The seeds may leave the cluster too.
+    func keep(_ topology: ClusterTopology) throws(LaunchError) {
+        try update { state throws(LaunchError) in
+            let text = TopologyFile.text(topology)
+            if FileStore.read(topologyFile) != text { try FileStore.replace(topologyFile, with: text) }
+            state.nodes = topology.nodes.map { ClusterState.Node($0) }
+        }
+    }
+}
+
+extension Certificates {
+    /// The cluster that the operator's certificate names.
+    fileprivate func operatorsCluster() throws(LaunchError) -> ClusterID {
+        if let missing = [authority, certificate("operator"), key("operator")].first(where: { !FileStore.exists($0) }) {
+            throw .configuration("there is no \(missing): copy it from the workspace in which the cluster was made")
+        }
+        let own = try credentials("operator")
+        do { try own.check() } catch { throw .configuration("\(certificate("operator")): \(error)") }
+        let names = own.uris.compactMap { $0.split(separator: "/").dropFirst().first }
+        guard let cluster = names.compactMap({ ClusterID(String($0)) }).first else {
+            throw .configuration("\(certificate("operator")) names no cluster: take the certificate of an operator")
+        }
+        return cluster
+    }
+
+    /// The newest map of the seeds that reply.
+    func map(of cluster: ClusterID, from seeds: [Seed]) async throws(LaunchError) -> ClusterMap {
+        let places = seeds.indices.map { NodeID(UInt32($0)) }
+        let replies = await Nodes.each(places) { place throws(NodeError) in
+            let seed = seeds[Int(place.rawValue)]
+            let key = NodeConnection.Key(certificates: self, cluster: cluster, host: seed.host, port: seed.port)
+            return try await key.send(ClusterRequest(), within: .seconds(1)).map
+        }
+        if let map = replies.values.compactMap({ try? $0.get() }).max(by: { $0.number < $1.number }) { return map }
+        let errors = zip(seeds, places).compactMap { seed, place -> String? in
+            guard case .failure(let error) = replies[place] else { return nil }
+            return "\n    \(seed): \(error)"
+        }
+        throw .failed("no seed has sent the map of cluster \(cluster): give the port of a node" + errors.joined())
+    }
+}
