@@ -42,7 +42,9 @@ extension RealProcesses {
 
         // Neither another operator nor an old request ends it.
         try await cluster.send(lease)
-        let other = await #expect(throws: ClientError.self) { try await cluster.send(FaultLease(NodeFaults(), owner: 2)) }
+        let other = await #expect(throws: ClientError.self) {
+            try await cluster.send(FaultLease(NodeFaults(), owner: 2))
+        }
         #expect(other?.description.contains("another command injects faults now") == true)
         try await cluster.send(FaultLease(NodeFaults(), owner: 1))
         #expect(try cluster.faults(of: 1)?.revision == 2)
@@ -109,10 +111,15 @@ extension LocalCluster {
     }
 
     /// Sends a request to node 1.
-    fileprivate func send(_ subject: NodeRequest.Subject, _ argument: String = "", as name: String = "operator") async throws {
+    fileprivate func send(_ subject: NodeRequest.Subject, _ argument: String = "", as name: String = "operator")
+        async throws
+    {
         let files = ["ca.pem", "\(name).pem", "\(name).key"].map { Array(text("certificates/\($0)").utf8) }
-        let credentials = TLSCredentials(authorityPEM: files[0], certificatePEM: files[1], keyPEM: files[2], revokedPEM: nil)
-        let (listener, cluster) = (try node(1).listener, try #require(report(of: node(1)).flatMap { ClusterID($0.cluster) }))
+        let credentials = TLSCredentials(
+            authorityPEM: files[0], certificatePEM: files[1], keyPEM: files[2], revokedPEM: nil)
+        let (listener, cluster) = (
+            try node(1).listener, try #require(report(of: node(1)).flatMap { ClusterID($0.cluster) })
+        )
         _ = try await NodeRequest(subject, argument, to: NodeID(1))
             .sendOnce(to: listener.address, port: Int(listener.port), of: cluster, credentials, timeout: .seconds(10))
     }

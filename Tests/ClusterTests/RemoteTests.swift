@@ -14,12 +14,16 @@ extension TimedProcesses {
         try cluster.importGenerated(count: 30)
 
         let (far, keys) = ("\(cluster.root)/far", "\(cluster.root)/keys")
-        func start(_ words: [String]) throws -> Child { try cluster.launch([LocalCluster.binary()] + words + ["--dir", far]) }
+        func start(_ words: [String]) throws -> Child {
+            try cluster.launch([LocalCluster.binary()] + words + ["--dir", far])
+        }
         func run(_ words: String...) throws -> Outcome { try start(words).wait(seconds: 120) }
         func copy(_ isMeant: (String) -> Bool) throws {
             try FileManager.default.createDirectory(atPath: keys, withIntermediateDirectories: true)
-            for name in try FileManager.default.contentsOfDirectory(atPath: "\(cluster.path)/certificates") where isMeant(name) {
-                try FileManager.default.copyItem(atPath: "\(cluster.path)/certificates/\(name)", toPath: "\(keys)/\(name)")
+            for name in try FileManager.default.contentsOfDirectory(atPath: "\(cluster.path)/certificates")
+            where isMeant(name) {
+                try FileManager.default.copyItem(
+                    atPath: "\(cluster.path)/certificates/\(name)", toPath: "\(keys)/\(name)")
             }
         }
 
@@ -40,7 +44,9 @@ extension TimedProcesses {
         try console.awaitWhileRunning("the console") { console.out.hasSuffix("\n") }
         let token = "X-Suanpan-Token: \(console.out.drop { $0 != "#" }.dropFirst().dropLast())"
         func curl(_ path: String, _ flags: String...) throws -> Child {
-            let headers = [token, "Origin: http://127.0.0.1:7390", "Content-Type: application/json"].flatMap { ["-H", $0] }
+            let headers = [token, "Origin: http://127.0.0.1:7390", "Content-Type: application/json"].flatMap {
+                ["-H", $0]
+            }
             return try cluster.launch(["curl", "-sN", "http://127.0.0.1:7390\(path)"] + headers + flags)
         }
         let page = try curl("/events")

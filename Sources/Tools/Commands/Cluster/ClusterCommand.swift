@@ -15,7 +15,8 @@ struct ClusterCommand: ParsableCommand {
             """,
         subcommands: [
             ClusterUp.self, ClusterCreate.self, ClusterInit.self, ClusterConnect.self, ClusterList.self,
-            ClusterStatusCommand.self, ClusterLogs.self, ClusterRestart.self, ClusterRecover.self, ClusterCertificates.self,
+            ClusterStatusCommand.self, ClusterLogs.self, ClusterRestart.self, ClusterRecover.self,
+            ClusterCertificates.self,
             GenerateCommand.self, ClusterDown.self, ClusterPurge.self,
         ],
         groupedSubcommands: [

@@ -115,7 +115,9 @@ final class PlanStage {
         let status = try await testbed.status()
         for node in status.nodes {
             let part = Double(status.shards.count { $0.replicas.contains(node.id) }) / Double(status.shards.count)
-            let disk = payments * part * Self.reserve * (StorageCost.usualLog + StorageCost.id) + Double(Limits.diskReserveBytes + Limits.segmentBytes)
+            let disk =
+                payments * part * Self.reserve * (StorageCost.usualLog + StorageCost.id)
+                + Double(Limits.diskReserveBytes + Limits.segmentBytes)
             guard let free = node.freeBytes.map({ Double($0) }), free < disk else { continue }
             throw LaunchError.configuration(
                 "the disk of node \(node.id) is too small for the next trial: \(free.bytes) are free, and "

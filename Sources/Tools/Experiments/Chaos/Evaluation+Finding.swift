@@ -28,7 +28,8 @@ extension Evaluation {
         static func all(_ run: RunRecord, _ rows: [Row], _ steady: SteadyState) -> [Finding] {
             let failed =
                 ledgerErrors(run) + bookErrors(run) + gatewayErrors(run) + missedExpectations(run, rows) + failures(run)
-            let findings = failed + gaps(run, rows) + gatewayGaps(run) + flaws(run, steady) + idleFaults(run, rows) + notes(run)
+            let findings =
+                failed + gaps(run, rows) + gatewayGaps(run) + flaws(run, steady) + idleFaults(run, rows) + notes(run)
             return findings.reduce(into: [Finding]()) { all, finding in
                 if let same = all.firstIndex(where: { $0.verdict == finding.verdict && $0.text == finding.text }) {
                     all[same].faults += finding.faults
@@ -159,7 +160,8 @@ extension Evaluation {
 
         /// What no run can check from another machine.
         private static func notes(_ run: RunRecord) -> [Finding] {
-            let text = "the disks are on other machines, so no audit has checked for duplicates, that the ledger "
+            let text =
+                "the disks are on other machines, so no audit has checked for duplicates, that the ledger "
                 + "balances, or that the replicas agree"
             return run.confirmation == nil ? [] : [Finding(.valid, text)]
         }

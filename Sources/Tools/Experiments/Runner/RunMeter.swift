@@ -41,7 +41,8 @@ struct RunMeter {
     /// For a node on another machine. If it has used less than before, it has started again.
     private mutating func read(_ node: NodeID, _ use: ProcessUse) {
         let name = Child.node(node).name
-        guard let earlier = readings.lastIndex(where: { $0.name == name }), readings[earlier].last.cpu.total <= use.cpu.total
+        guard let earlier = readings.lastIndex(where: { $0.name == name }),
+            readings[earlier].last.cpu.total <= use.cpu.total
         else { return readings.append((name, 0, ProcessUse(), use)) }
         readings[earlier].last = use
     }

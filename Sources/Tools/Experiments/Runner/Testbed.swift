@@ -98,7 +98,8 @@ package struct Testbed: Sendable {
         for fault in try await supervisor.heal() { log("ended, because it was left behind: \(fault.text)") }
         try await cancelWhenGracefulShutdown { try await supervisor.awaitHealth() }
         return try Testbed(
-            supervisor: supervisor, topology: Nodes(of: workspace).topology, owner: nil, isElsewhere: workspace.isElsewhere())
+            supervisor: supervisor, topology: Nodes(of: workspace).topology, owner: nil,
+            isElsewhere: workspace.isElsewhere())
     }
 
     /// Stops and removes the testbed of an earlier run. Throws an error if the workspace has any other cluster.
@@ -121,7 +122,9 @@ package struct Testbed: Sendable {
     // MARK: - Between experiments
 
     /// Where people find the log of a node.
-    func log(of node: NodeID) -> String { isElsewhere ? "the log on the machine of node \(node)" : workspace.logFile(node) }
+    func log(of node: NodeID) -> String {
+        isElsewhere ? "the log on the machine of node \(node)" : workspace.logFile(node)
+    }
 
     package func status() async throws -> ClusterStatus { try await supervisor.status() }
 

@@ -148,7 +148,8 @@ extension ClusterStatus {
     private func line(_ problem: String, _ command: String? = nil, where hasProblem: (Node) -> Bool) -> [String] {
         let ids = accepted.filter(hasProblem).map { NodeID($0.id) }
         guard !ids.isEmpty else { return [] }
-        let elsewhere = isElsewhere == true ? "check the network, and \(ids.count == 1 ? "its machine" : "their machines")" : nil
+        let elsewhere =
+            isElsewhere == true ? "check the network, and \(ids.count == 1 ? "its machine" : "their machines")" : nil
         let advice = command.map { elsewhere ?? "suanpan cluster \($0) \(ids.target)" } ?? "wait"
         return ["\(ids.named) \(ids.count == 1 ? "is" : "are") \(problem): \(advice)"]
     }

@@ -11,7 +11,9 @@ extension Target {
         case .node(let id): return try Target.list([id]).nodes(in: status)
         case .list(let ids):
             if let id = ids.first(where: { !all.contains($0) }) {
-                throw .usage("there is no node \(id): nodes are \(all == (1...UInt32(all.count)).map { NodeID($0) } ? "1 to \(all.count)" : all.target)")
+                throw .usage(
+                    "there is no node \(id): nodes are \(all == (1...UInt32(all.count)).map { NodeID($0) } ? "1 to \(all.count)" : all.target)"
+                )
             }
             return ids
         case .site(let name):

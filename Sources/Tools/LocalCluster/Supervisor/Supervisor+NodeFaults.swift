@@ -101,7 +101,8 @@ extension Supervisor {
         }
         // A node that responds says whether it has started with the permission.
         let closed = status.nodes.filter { node in
-            (fault.parts.contains { $0.node == node.id } || now.isElsewhere && fault.action == .kill && fault.nodes.contains(node.id))
+            (fault.parts.contains { $0.node == node.id }
+                || now.isElsewhere && fault.action == .kill && fault.nodes.contains(node.id))
                 && (!state.allowFaults && !now.isElsewhere || node.accepted != nil && node.faults == nil)
         }.map { NodeID($0.id) }
         guard !closed.isEmpty else { return }

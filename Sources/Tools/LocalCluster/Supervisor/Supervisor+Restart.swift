@@ -105,7 +105,9 @@ extension Supervisor {
             try requireRunning()
             if now.fault(stopping: child.name) != nil { return true }
             if let status = now[node], !status.isRunning { throw status.failure("while starting", in: workspace) }
-            guard let seen = try await workspace.survey().nodes.first(where: { $0.id == entry.id }) else { return false }
+            guard let seen = try await workspace.survey().nodes.first(where: { $0.id == entry.id }) else {
+                return false
+            }
             // A node on an empty disk has no status before its shards have leaders. It says why it waits.
             return seen.accepted != nil || seen.why != nil && !workspace.hasData(node)
         }
