@@ -71,7 +71,8 @@ extension ClientCore {
 
     /// The next tick closes the connections to dropped nodes.
     private mutating func adopt(_ map: ClusterMap) {
-        (topology, mapNumber, watch.tries) = (map.topology, map.number, 0)
+        (topology.nodes, topology.placements) = (map.topology.nodes, map.topology.placements)
+        (mapNumber, watch.tries) = (map.number, 0)
         for node in topology.nodes { nodes[place(node.id)].site = node }
         for node in nodes.indices {
             nodes[node].isAbsent = topology.node(nodes[node].site.id) == nil

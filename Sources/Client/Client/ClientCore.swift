@@ -17,7 +17,7 @@ import Wire
 /// Use it from one thread only. Methods append effects to a `ClientOutput`; `flush` returns the bytes to send. After
 /// the buffers have grown to their working size, only `flush` allocates memory.
 package struct ClientCore {
-    /// That of the newest map that the client has seen. Only its nodes and placements change.
+    /// With the nodes and placements of the newest map that the client has seen.
     package internal(set) var topology: ClusterTopology
     /// The number of that map; 0 = the client still has the topology with which it began.
     package internal(set) var mapNumber: UInt64 = 0

@@ -5,6 +5,7 @@ import Subprocess
 /// The CPU limits of a supervisor's nodes. Each node has a fixed share, so the others do not profit when one is dead.
 package struct CPULimits: Sendable {
     private let machine: CPUCgroups
+    private let quota: CPUQuota
     /// A shell that removes the groups, also if this process is killed. The kernel does not clear them away.
     private let janitor: Task<Void, Never>
     private let ends = AsyncStream.makeStream(of: Never.self)
@@ -17,7 +18,7 @@ package struct CPULimits: Sendable {
 
     /// Makes a control group for each node.
     init(cpus: Double, progress: (String) -> Void, nodes: [NodeID]) async throws {
-        let quota = try CPUQuota(cpus: cpus)
+        quota = try CPUQuota(cpus: cpus)
         machine = try CPUCgroups.usable()
         let folder = machine.folder(of: getpid())
         let (began, sink) = AsyncStream.makeStream(of: Never.self)
@@ -50,6 +51,8 @@ package struct CPULimits: Sendable {
     }
 
     func add(_ pid: Int32, as node: NodeID) throws(LaunchError) {
+        // The node may have been added since the start.
+        try machine.limit(node, of: getpid(), to: quota)
         try machine.move(pid, to: machine.group(of: node, supervisor: getpid()))
     }
 

@@ -55,6 +55,7 @@ extension Supervisor {
         case .restart(let nodes): return try await restart(nodes, overridesFaults: true, progress: progress)
         case .unpause(let nodes): return try await change { $0.unpause(nodes, progress: progress) }
         case .wipe(let node): try await wipe(node, progress: progress)
+        case .retire(let node): try await retire(node)
         case .reloadCertificates(let node): signal([Child.node(node).name], SIGHUP)
         case .inject(let fault, let duration, let endsWithCaller):
             return try await inject(fault, for: duration, keeper: endsWithCaller ? caller : nil)

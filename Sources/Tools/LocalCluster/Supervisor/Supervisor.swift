@@ -111,6 +111,8 @@ package actor Supervisor {
 
     private func supervise<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value
     {
+        let follower = Task { await followMap() }
+        defer { follower.cancel() }
         let task = Task(operation: body)
         cancelBody = { task.cancel() }
         if isDown { task.cancel() }

@@ -50,6 +50,9 @@ package struct SupervisorClient: Sendable {
     /// Restarts a node on an empty disk, if its shards have a quorum without it. They refill it by themselves.
     package func wipe(_ node: NodeID) async throws { try await send(.wipe(node)) }
 
+    /// Stops a node that the map does not have, and forgets it.
+    func retire(_ node: NodeID) async throws { try await send(.retire(node)) }
+
     func reloadCertificates(on node: NodeID) async throws { try await send(.reloadCertificates(node)) }
 
     /// The newest process of each child, also of those that have ended.

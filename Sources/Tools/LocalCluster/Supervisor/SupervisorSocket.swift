@@ -13,6 +13,7 @@ enum SupervisorRequest: Codable, Sendable {
     case restart([NodeID])
     case unpause([NodeID])
     case wipe(NodeID)
+    case retire(NodeID)
     case reloadCertificates(NodeID)
     case inject(Fault, duration: Duration?, endsWithCaller: Bool)
     case heal([Int])

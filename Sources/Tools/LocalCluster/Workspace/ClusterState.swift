@@ -42,6 +42,12 @@ package struct ClusterState: Codable, Hashable, Sendable {
         case done
     }
 
+    /// What a command has asked for, and the ids that the nodes got.
+    struct Addition: Codable, Hashable, Sendable {
+        var wanted: [NewNode]
+        var ids: [NodeID]
+    }
+
     package struct Gateway: Codable, Hashable, Sendable {
         package var port: UInt16
         package var admin: UInt16
@@ -49,7 +55,13 @@ package struct ClusterState: Codable, Hashable, Sendable {
 
     package var version = currentVersion
     package var cluster: String
+    /// Those of the map with the number `mapNumber`.
     package var nodes: [Node]
+    var mapNumber: UInt64 = 1
+    /// The nodes that have left the map. Their folders stay.
+    var dropped: [NodeID] = []
+    /// The last `cluster add-node` that was interrupted.
+    var unwatched: Addition?
     /// Only a workspace that has created its cluster may found it.
     package var founding = Founding.done
     /// The shards that `cluster recover` has recovered, until it has restarted their credits too.

@@ -60,6 +60,16 @@ final class PortReservation: Sendable {
                 + "clusters that have them, and 'suanpan cluster purge --dir DIR' removes one")
     }
 
+    /// The first free port from `first` on, for a node that is added. Multiples of ten are left to gateways.
+    func reservePort(from first: UInt16, besides taken: Set<UInt16>) throws(LaunchError) -> UInt16 {
+        let known = KnownClusters.ports.union(taken)
+        let free = (first ... .max).first {
+            $0 % 10 != 0 && !known.contains($0) && reserve($0) && PortProbe.blocker("0.0.0.0", $0) == 0
+        }
+        guard let free else { throw .failed("no port is free from \(first) on: 'ss -ltn' shows who has them") }
+        return free
+    }
+
     private func reserve(_ port: UInt16) -> Bool {
         let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         sockets.withLock { $0.append(descriptor) }

@@ -127,7 +127,7 @@ extension Workspace {
         let lock = try await WorkspaceLock(self)
         defer { lock.release() }
         if try !removeUnfinished() {
-            try await requireUnusedDisks(of: state().nodes.map(\.nodeID))
+            try await requireUnusedDisks(of: nodesWithFolder)
             guard try await waitUntil(for: .seconds(2), { runningGateways().isEmpty }) else {
                 throw LaunchError.failed("a gateway still runs in \(root): stop it first. Nothing was removed")
             }
@@ -149,7 +149,7 @@ extension Workspace {
             certificates.directory, topologyFile, logDirectory, centralBankFile, targetFile, agreementFile,
             codeDirectory, settlementRefusalFile, centralBankRevisionFile, gatewayPath, gatewayDirectory, ratesFile,
         ]
-        for path in try state().nodes.map({ nodeDirectory($0.nodeID) }) + paths { try FileStore.removeAll(path) }
+        for path in nodesWithFolder.map(nodeDirectory) + paths { try FileStore.removeAll(path) }
         // What killed commands have half written.
         let temporary = #/((cluster|central-bank|prometheus-targets)\.json|(topology|gateway)\.yaml)\.[0-9]+\.tmp/#
         for name in FileStore.names(root) ?? [] where name.wholeMatch(of: temporary) != nil {

@@ -61,11 +61,13 @@ extension Workspace {
                 + "'suanpan cluster up\(flag)' writes it again from the nodes' map")
     }
 
+    func mapFile(_ node: NodeID) -> String { "\(dataDirectory(node))/\(FileName.map)" }
+
     /// The readable maps of this cluster in the data directories, the newest first.
-    private func storedMaps() throws(LaunchError) -> [(path: String, map: ClusterMap)] {
+    func storedMaps() throws(LaunchError) -> [(path: String, map: ClusterMap)] {
         let state = try state()
         return state.nodes.compactMap { node -> (path: String, map: ClusterMap)? in
-            let path = "\(dataDirectory(node.nodeID))/\(FileName.map)"
+            let path = mapFile(node.nodeID)
             return (try? FileStore.bytes(path)).flatMap { $0.withUnsafeBytes { MapFile($0) } }.map { (path, $0.map) }
         }.filter { $0.map.topology.cluster.description == state.cluster }.sorted { $0.map.number > $1.map.number }
     }
