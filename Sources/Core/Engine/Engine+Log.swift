@@ -72,7 +72,7 @@ extension Engine {
             group.stuckSince = now
             emit(.committedEntryUnreadable, of: group.shard, ["reason": "\(failure)"])
         case .follower(let group, let follower):
-            if group.raft.membership.isLearner(follower) { moves.sent(entries, in: self) }
+            if mayTakeTime(follower, in: group) { moves.sent(entries, in: self) }
             raft(of: group) { $0.entriesLoaded(for: follower, entries, now: now, &$1) }
         case .repair(let request, let node): respond(request, entries, to: node)
         case .past(let shard, let past):

@@ -38,7 +38,7 @@ extension Engine {
                 "its disk is new, and the shard needs node \(nodes) to bootstrap",
                 do: "start it; if there was data, and its disks are lost: suanpan cluster recover")
         }
-        if !group.raft.membership.contains(me), me.incarnation < map.incarnation(of: me.node) {
+        if peers.flatMap({ $0.report?[shard]?.voters ?? [] }).contains(where: { $0.node == me.node && $0 > me }) {
             return NodeStatus.NotVoting("another disk has replaced this one", do: anew)
         }
         if group.part == .learner { return Self.learning }

@@ -34,7 +34,7 @@ extension Census {
         guard let voters = leader(of: shard)?.replica.voters else { return [] }
         return map.wanted(shard).filter { node in
             guard let voter = voters.first(where: { $0.node == node }) else { return true }
-            return voter.incarnation < report(of: node)?.replica.incarnation ?? .zero
+            return voter != report(of: node)?.replica ?? voter
         }
     }
 
@@ -60,15 +60,14 @@ extension Census {
                 let entries = Double(copy?.applied.rawValue ?? 0) - Double(copy?.missingEntries ?? 0)
                 return MoveProgress(
                     move: move, share: min(1, max(0, entries) / Double(max(1, leader.applied.rawValue))),
-                    blocker: blocker(of: node))
+                    blocker: blocker(of: node, leader))
             }
         }
     }
 
-    private func blocker(of node: NodeID) -> String? {
+    private func blocker(of node: NodeID, _ leader: ReplicaReport) -> String? {
         guard let report = report(of: node) else { return "node \(node) is not connected" }
-        if report.mapNumber < map.number { return nil }
-        return report.replica.incarnation < map.incarnation(of: node)
-            ? "node \(node) runs on a disk that was replaced: empty its data directory" : nil
+        let isReplaced = (leader.voters + leader.others).contains { $0.node == node && $0 > report.replica }
+        return isReplaced ? "node \(node) runs on a disk that was replaced: empty its data directory" : nil
     }
 }

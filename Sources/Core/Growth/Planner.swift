@@ -175,7 +175,7 @@ package struct Planner {
 
     // MARK: The changes
 
-    /// Moves a replica to the emptiest node that may take it. If that one is receiving another, the replica waits.
+    /// Moves a replica to the emptiest node that may take it. Only a live replica waits while that one is receiving.
     private func evacuation(of node: NodeID) -> PlannedChange? {
         for shard in map.shards(of: node).sorted(by: { (weight($1), $0) < (weight($0), $1) }) {
             // A shard changes one replica at a time. One that has not arrived yet may go elsewhere.
@@ -184,7 +184,9 @@ package struct Planner {
                 let near = neighbours(shard, from: node, to: target)
                 return (near.city, near.dataCentre, fill(target.id), target.id)
             }
-            let best = targets(for: shard, from: node).min { rank($0) < rank($1) }
+            let mayWait = !census.dead.contains(node)
+            let best = targets(for: shard, from: node).filter { mayWait || !receiving.contains($0.id) }
+                .min { rank($0) < rank($1) }
             if let best, !receiving.contains(best.id) { return .move(shard, from: node, to: best.id) }
         }
         return nil

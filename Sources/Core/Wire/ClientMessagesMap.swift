@@ -318,6 +318,8 @@ public struct ReplicaReport: WireStruct, Hashable {
     public var applied = LogIndex.zero
     /// The entries of kept days that it lacks.
     public var missingEntries: UInt64 = 0
+    /// The ordinals whose runs it lacks, or has found damaged.
+    public var missingRunRecords: UInt64 = 0
     /// Estimates of what the replica needs.
     public var diskBytes: UInt64 = 0
     public var memoryBytes: UInt64 = 0
@@ -338,6 +340,7 @@ public struct ReplicaReport: WireStruct, Hashable {
         try coder.field(&progress, "replica progress")
         try coder.field(&applied)
         try coder.field(&missingEntries)
+        try coder.field(&missingRunRecords)
         try coder.field(&diskBytes)
         try coder.field(&memoryBytes)
         try coder.field(&recordsPerSecond)

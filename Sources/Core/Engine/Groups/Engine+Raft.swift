@@ -47,7 +47,7 @@ extension Engine {
             refusePostponed(group)
         case .readReady(let token, let index): queries.confirmed(token, at: index, group, in: self)
         case .readFailed(let token): queries.fail(token, group, in: self)
-        case .loadEntries(let learner, let from, let maxBytes) where group.raft.membership.isLearner(learner):
+        case .loadEntries(let learner, let from, let maxBytes) where mayTakeTime(learner, in: group):
             moves.read(group, for: learner, from: from, maxBytes: maxBytes, in: self)
         case .loadEntries(let follower, let from, let maxBytes):
             readLog(group.shard, from: from, maxBytes: maxBytes, for: .follower(group, follower))

@@ -10,7 +10,15 @@ extension Engine {
     func peer(_ node: NodeID) -> Peer? { peers.first { $0.node == node } }
 
     /// The connected nodes whose logs may have entries that this node's log lacks.
-    func reachableMembers(of group: Group) -> [NodeID] { group.memberNodes.filter { peer($0)?.isConnected ?? false } }
+    /// A learner that replays the log knows old members, whose replicas may be removed.
+    func reachableMembers(of group: Group) -> [NodeID] {
+        var nodes = group.memberNodes
+        if let leader = group.raft.leader?.node, !nodes.contains(leader) { nodes.append(leader) }
+        return nodes.filter { node in
+            guard let peer = peer(node), peer.isConnected else { return false }
+            return peer.report.map { $0[group.shard] != nil } ?? true
+        }
+    }
 
     func peerOpened(_ replica: ReplicaID, mapNumber: UInt64, _ connection: Connection) {
         guard let peer = peer(replica.node) else {

@@ -48,14 +48,14 @@ extension Engine {
     /// The leader repeats it, so a replica that is still at work ignores it.
     func receive(_ removal: Removal) {
         let (shard, head) = (removal.shard, removal.head)
-        guard let group = groups[shard], !wants(shard), !head.membership.contains(me), head.index > .zero,
+        guard isRunning, let group = groups[shard], !wants(shard), !head.membership.contains(me), head.index > .zero,
             head.index >= max(group.commit, log.checkpoints(of: shard).first?.index ?? .zero), !group.isLeader,
             group.raft.halted == nil
         else { return }
         // A later membership may have this replica again, and a hole may hide one.
         let agrees = log.term(of: shard, at: head.index) == head.term
         guard group.raft.membershipIndex <= head.index || !agrees,
-            log.holes(of: shard).allSatisfy({ $0.through <= head.index })
+            log.holes(of: shard).allSatisfy({ $0.through < head.index })
         else { return }
         for feed in group.clearing?.feeds.all ?? [] {
             subscriptions.leave(feed, "this replica was removed: try another one", in: self)
@@ -68,6 +68,8 @@ extension Engine {
         runs.stop(shard)
         var state = group.raft.hardState
         if head.term > state.term { state = HardState(term: head.term, vote: nil, commit: state.commit) }
+        // An unsafe recovery may have lost what is committed here. Without the hint, the new start drops these entries.
+        if !agrees { state.commit = .zero }
         #if SUANPAN_MUTATIONS
             if Mutation.active == .removalForgetsLog { state = HardState(term: .zero, vote: nil, commit: state.commit) }
         #endif

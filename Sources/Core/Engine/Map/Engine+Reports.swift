@@ -56,7 +56,10 @@ extension Engine {
             report.recordsPerSecond = UInt32(min(shard.load.perSecond, Double(UInt32.max)))
             report.missingEntries = UInt64(missingEntries(of: shard).reduce(0) { $0 + $1.count })
             let lacksEntries = report.missingEntries > 0 && !shard.hasTriedBackfill
-            let lacksRuns = shard.missingRunRecords > 0 && !wholePeers(of: group).isEmpty
+            report.missingRunRecords = shard.missingRunRecords
+            let lacksRuns =
+                report.missingRunRecords > 0
+                && (runs.contains(where: \.hasUntriedRuns) || !wholePeers(of: group).isEmpty)
             if lacksEntries || lacksRuns { report.progress = .copying }
         }
         if !wants(group.shard) || !group.raft.fence.isEmpty || group.raft.halted != nil || !isLogBegun(of: group) {

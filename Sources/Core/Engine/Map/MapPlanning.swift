@@ -89,9 +89,11 @@ final class MapPlanning {
         guard map.topology.node(node) != nil, map.shards(of: node).allSatisfy({ census.leader(of: $0) != nil }) else {
             return engine.dismiss(connection)
         }
-        // After an unsafe recovery, a shard may know an incarnation that the map does not.
-        let known = census.reports.flatMap(\.replicas).flatMap(\.voters).filter { $0.node == node }.map(\.incarnation)
-        let replica = ReplicaID(node: node, incarnation: known.reduce(map.incarnation(of: node), max).next)
+        // After an unsafe recovery, a shard may have a voter that the map does not know, or await a certain learner.
+        let shards = census.reports.flatMap(\.replicas)
+        let used = shards.flatMap(\.voters).filter { $0.node == node }.map(\.incarnation.next)
+        let awaited = shards.flatMap(\.others).filter { $0.node == node }.map(\.incarnation)
+        let replica = ReplicaID(node: node, incarnation: (used + awaited).reduce(map.incarnation(of: node).next, max))
         map.number += 1
         map.give(replica)
         if propose(map, in: engine) { admitted = (connection.id, replica) } else { engine.dismiss(connection) }

@@ -95,13 +95,12 @@ final class Moves {
         }
         if voters.count < group.wanted.count || replacesDead { return true }
         guard report.progress == .complete else { return false }
-        // It may lack entries only if all voters say that they lack as many.
-        return report.missingEntries == 0
-            || voters.allSatisfy { voter in
-                let theirs =
-                    voter == engine.me ? engine.report(of: group) : engine.peer(voter.node)?.report?[group.shard]
-                return theirs?.missingEntries ?? 0 >= report.missingEntries
-            }
+        // It may lack something only if all voters say that they lack as much.
+        return voters.allSatisfy { voter in
+            let theirs = voter == engine.me ? engine.report(of: group) : engine.peer(voter.node)?.report?[group.shard]
+            return theirs?.missingEntries ?? 0 >= report.missingEntries
+                && theirs?.missingRunRecords ?? 0 >= report.missingRunRecords
+        }
     }
 
     /// Tells the nodes that still have a replica, and are neither members nor wanted.
@@ -136,5 +135,14 @@ final class Moves {
             guard group.isLeader else { continue }
             engine.readLog(group.shard, from: from, maxBytes: maxBytes, for: .follower(group, learner))
         }
+    }
+}
+
+extension Engine {
+    /// Whether a follower is a learner of a shard that has all its voters. Otherwise the shard needs it soon.
+    func mayTakeTime(_ follower: ReplicaID, in group: Group) -> Bool {
+        let members = group.raft.membership
+        return members.isLearner(follower) && members.voters.count >= group.wanted.count
+            && members.voters.allSatisfy { $0 == me || peer($0.node)?.replica == $0 }
     }
 }

@@ -62,10 +62,7 @@ final class SnapshotSender {
         else { return }
         let start = max(group.raft.firstIndex.previous, reaching)
         // While all voters are there, a learner has the time to begin where an audit of the kept days begins.
-        let members = group.raft.membership
-        let isUnhurried =
-            members.isLearner(follower) && members.voters.count >= group.wanted.count
-            && members.voters.allSatisfy { $0 == engine.me || engine.peer($0.node)?.replica == $0 }
+        let isUnhurried = engine.mayTakeTime(follower, in: group)
         let usable = engine.log.checkpoints(of: group.shard).filter { $0.index >= start }
         let applied = peer.report?[group.shard]?.applied ?? .zero
         guard let chosen = (isUnhurried ? usable.last { $0.index > applied } : nil) ?? usable.first else {

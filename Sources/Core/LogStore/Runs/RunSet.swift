@@ -72,6 +72,8 @@ package final class RunSet {
     package var diskBytes: UInt64 { runs.reduce(0) { $0 + ($1.header?.bytes ?? 0) } }
     package var filterBytes: Int { runs.reduce(0) { $0 + ($1.filter?.byteCount ?? 0) } }
     package var soundNames: [RunName] { sound.map(\.name) }
+    /// Whether a run waits for the end of its first repair.
+    package var hasUntriedRuns: Bool { runs.contains { !$0.isSound && $0.name.to <= end && $0.repairAfter == .zero } }
     /// The runs of which a peer can get blocks.
     package var offeredNames: [RunName] { runs.filter { $0.header != nil && $0.name.to <= end }.map(\.name) }
 
