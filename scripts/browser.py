@@ -90,8 +90,8 @@ def kill_leader(browser):
     node = wait(browser, "a leader of shard 1", lambda: leader(browser))
     click(browser, f'#map [data-target="{node}"] .disc')
     see(browser, "#preview", "another leader")
-    see(browser, "#inject:enabled", f"Kill node {node}")
-    click(browser, "#inject")
+    see(browser, "#confirm:enabled", f"Kill node {node}")
+    click(browser, "#confirm")
     see(browser, f'#map [data-target="{node}"]', "stopped")
     wait(browser, "the end of the dialog", lambda: not find(browser, "dialog[open]"))
     return node
@@ -100,8 +100,8 @@ def kill_leader(browser):
 def stop_bank(browser, bank):
     """Injects the outage of a bank with the buttons of the page."""
     enter(browser, f'#banks [data-bank="{bank}"]')
-    see(browser, "#inject:enabled", f"Stop bank {bank}")
-    click(browser, "#inject")
+    see(browser, "#confirm:enabled", f"Stop bank {bank}")
+    click(browser, "#confirm")
     see(browser, f'#banks [data-key="{bank}"]', "offline", 30)
 
 
@@ -178,6 +178,25 @@ def test_payments(browser):
         assert wide <= width, f"in a window of {width} pixels, the page needs {wide}"
 
 
+def change_nodes(browser, button, choice, effect, words):
+    """Makes a choice in the dialog of a button under "Moves", awaits its preview, and confirms it."""
+    enter(browser, f'#moves [data-key="{button}"]')
+    click(browser, f"#choices label:nth-child({choice})")
+    see(browser, "#preview", effect)
+    see(browser, "#confirm:enabled", words)
+    click(browser, "#confirm")
+    wait(browser, "the end of the dialog", lambda: not find(browser, "dialog[open]"), 30)
+
+
+def test_nodes(browser):
+    change_nodes(browser, "Add a node", 1, "node 7 starts", "Add a node in")
+    see(browser, '#map [data-target="7"]')
+    see(browser, "#events", "node 7 receives", 30)
+    change_nodes(browser, "Decommission a node", 7, "from node 7", "Decommission node 7")
+    see(browser, "#events", "node 7 has left", 60)
+    assert not find(browser, '#map [data-target="7"]') and len(nodes()) == 6, "node 7 is still there"
+
+
 def test(browser, address):
     # Chromium's own start page has made requests too.
     browser.get("about:blank")
@@ -206,6 +225,7 @@ def test(browser, address):
     see(browser, '#banks [data-key="17"]', "online", 30)
     enter(browser, '[data-load="stop"]')
     see(browser, "#events", "Load ended")
+    test_nodes(browser)
     before = accepted()
     enter(browser, '[data-load="1000"]')
     wait(browser, "payments of the second load", lambda: accepted() > before + 500, 30)

@@ -11,7 +11,9 @@ import Testing
 struct ServerTests {
     private nonisolated static let payment = "GET /payment/104-7-20261123-42"
     private nonisolated static let kill = #"{"kill": "3"}"#
-    private nonisolated static let paying = ["POST /payments", "POST /load", "DELETE /load"]
+    private nonisolated static let others = [
+        "POST /payments", "POST /load", "DELETE /load", "POST /nodes/plan", "POST /nodes",
+    ]
 
     // MARK: - Responses
 
@@ -43,6 +45,18 @@ struct ServerTests {
         #expect(console.fetch("DELETE /faults/1").hasSuffix(#"{"ended":["kill of node 1"]}"#))
         #expect(
             console.fetch("DELETE /faults").hasSuffix(#"{"ended":["partition of node 1","partition of node 1"]}"#))
+    }
+
+    @Test func changesOfTheNodes() async throws {
+        let console = try await OpenConsole()
+        let body = #"{"decommission": {"node": 3}}"#
+        #expect(console.fetch("POST /nodes/plan", body: body).hasSuffix(#"["decommission(node: 3) moves shard 1"]}"#))
+        #expect(console.fetch("POST /nodes", body: #"{"decommission": 3}"#).hasPrefix("HTTP/1.1 400"))
+        #expect(console.fetch("POST /nodes", body: body).hasPrefix("HTTP/1.1 200"))
+        #expect(console.cluster.wait { $0.changes == [.decommission(node: 3)] })
+        #expect(console.watch().receive(until: "no replica is moving").contains("Decommission a node"))
+        console.cluster.change { $0.problem = "too few nodes" }
+        #expect(console.fetch("POST /nodes/plan", body: body).hasSuffix(#"{"error":"too few nodes"}"#))
     }
 
     @Test(arguments: ["GET /", "GET /nothing", payment, "POST /faults/plan", "GET /events"])
@@ -102,7 +116,7 @@ struct ServerTests {
         #expect(console.token.wholeMatch(of: #/[0-9a-f]{32}/#) != nil)
         let other = try await OpenConsole()
         #expect(other.token != console.token)
-        let lines = ["GET /events", Self.payment, "POST /faults/plan", "POST /faults", "DELETE /faults"] + Self.paying
+        let lines = ["GET /events", Self.payment, "POST /faults/plan", "POST /faults", "DELETE /faults"] + Self.others
         for token in ["", String(console.token.dropLast()), console.token + "0", other.token] {
             for line in lines {
                 let response = console.fetch(line, ["X-Suanpan-Token": token], body: Self.kill)
@@ -148,7 +162,7 @@ struct ServerTests {
 
     @Test func aConsoleThatOnlyShows() async throws {
         let console = try await OpenConsole(isReadOnly: true)
-        for line in ["POST /faults/plan", "POST /faults", "DELETE /faults", "DELETE /faults/1"] + Self.paying {
+        for line in ["POST /faults/plan", "POST /faults", "DELETE /faults", "DELETE /faults/1"] + Self.others {
             let response = console.fetch(line, body: Self.kill)
             #expect(response.hasPrefix("HTTP/1.1 403") && response.contains("without --read-only"))
         }

@@ -83,6 +83,18 @@ struct MonitoringTests {
         #expect(remedies.allSatisfy { $0.contains("suanpan ") == $0.hasSuffix(dir) })
     }
 
+    @Test func theTargetsOfALocalClusterFollowItsNodes() throws {
+        func job(isLocal: Bool) throws -> Yams.Node? {
+            let nodes = [["targets": ["10.0.0.1:7421"]]]
+            let values: [String: Any] = ["isLocal": isLocal, "targetFile": "/my: \"cluster\"/t.json", "nodes": nodes]
+            return try Yams.compose(yaml: Embedded.render("monitoring/prometheus.yml", values))?["scrape_configs"]?[0]
+        }
+        let (local, remote) = (try #require(try job(isLocal: true)), try #require(try job(isLocal: false)))
+        #expect(local["file_sd_configs"]?[0]?["files"]?[0]?.string == #"/my: "cluster"/t.json"#)
+        #expect(remote["static_configs"]?[0]?["targets"]?[0]?.string == "10.0.0.1:7421")
+        #expect(local["static_configs"] == nil && remote["file_sd_configs"] == nil)
+    }
+
     /// So an operator can lint them.
     @Test func templatesAreValidAsTheyAre() throws {
         for file in ["monitoring", "kubernetes", "compose"].flatMap(Embedded.folder) {

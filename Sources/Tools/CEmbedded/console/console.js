@@ -1,5 +1,5 @@
 // The console's page (docs/internals/decisions/0016-console.md). The server draws everything. This script replaces the
-// sections, opens the dialog with the faults, and sends commands.
+// sections, opens the dialog with faults or changes of the nodes, and sends commands.
 
 const part = id => document.getElementById(id);
 
@@ -111,7 +111,7 @@ function patch(old, fresh) {
   removeUntil(null);
 }
 
-// Faults
+// The dialog
 
 /** Name, what happens, the words on the button, and the fault as a scenario has it. */
 const nodeFaults = [
@@ -138,7 +138,7 @@ const bankFaults = [
 /** These work on every cluster. The others need nodes that take faults. */
 const processFaults = ['kill', 'pause', 'powerOff', 'restart'];
 
-/** The fault that the dialog's button injects. */
+/** What the dialog's button sends: the path and the body. */
 let command = null;
 
 function make(name, properties, ...children) {
@@ -147,58 +147,64 @@ function make(name, properties, ...children) {
   return element;
 }
 
-function openDialog(element) {
+function offerFaults(element) {
   const {target, link, bank, name} = element.dataset;
   const ends = link ? link.split(' ') : [target ?? bank];
   // The server explains here how nodes learn to take faults. If they do already, there is no such element.
   const gates = bank ? '' : part('gates')?.textContent ?? '';
   const choices = (link ? linkFaults : bank ? bankFaults : nodeFaults).map(([title, about, words, fault]) => {
-    const meant = fault(...ends);
-    const disabled = gates !== '' && !processFaults.includes(Object.keys(meant)[0]);
-    const input = make('input', {type: 'radio', name: 'fault', disabled});
-    input.addEventListener('change', () => preview(meant, `${words} ${name}`));
-    return make('label', {}, input, make('b', {textContent: title}), make('span', {textContent: about}));
+    const body = fault(...ends);
+    const disabled = gates !== '' && !processFaults.includes(Object.keys(body)[0]);
+    return {title, about, words: `${words} ${name}`, body, disabled};
   });
-  part('dialog-title').textContent = name;
-  part('dialog-state').textContent = element.querySelector('title')?.textContent ?? '';
-  part('choices').replaceChildren(...choices, make('p', {className: 'soft', textContent: gates}));
-  part('preview').replaceChildren();
-  part('dialog-refused').textContent = '';
-  part('inject').textContent = 'Inject';
-  part('inject').disabled = true;
-  part('dialog').showModal();
-  part('choices').querySelector('input:enabled')?.click();
+  const note = `Faults last until you heal them. Only a restart ends by itself. ${gates}`;
+  openDialog('/faults', {title: name, state: element.querySelector('title')?.textContent ?? '', note, choices});
 }
 
-/** Previews the effects of a fault. Only then can the user inject it. */
-async function preview(fault, words) {
-  command = fault;
-  part('inject').textContent = words;
-  part('inject').disabled = true;
+/** The server's buttons carry such an offer too (MovePanel.swift). */
+function openDialog(path, offer) {
+  const choices = offer.choices.map(({title, about, words, body, disabled}) => {
+    const input = make('input', {type: 'radio', name: 'choice', disabled: disabled ?? false});
+    input.addEventListener('change', () => preview({path, body}, words));
+    return make('label', {}, input, make('b', {textContent: title}), make('span', {textContent: about}));
+  });
+  part('dialog-title').textContent = offer.title;
+  part('dialog-state').textContent = offer.state;
+  part('dialog-note').textContent = offer.note ?? '';
+  part('choices').replaceChildren(...choices);
+  part('confirm').classList.toggle('main', offer.isHarmless ?? false);
+  part('dialog').showModal();
+  part('choices').querySelector('input:enabled').click();
+}
+
+/** Previews the effects of a choice. Only then can the user confirm it. */
+async function preview(chosen, words) {
+  command = chosen;
+  part('confirm').textContent = words;
+  part('confirm').disabled = true;
+  part('preview').replaceChildren();
   part('dialog-refused').textContent = '';
   try {
-    const {effects} = await (await request('/faults/plan', 'POST', fault)).json();
-    // The user may have chosen another fault meanwhile.
-    if (command !== fault) return;
+    const {effects} = await (await request(`${chosen.path}/plan`, 'POST', chosen.body)).json();
+    // The user may have made another choice meanwhile.
+    if (command !== chosen) return;
     const lines = effects.length > 0 ? effects : ['No effect on the shards is expected.'];
     part('preview').replaceChildren(make('ul', {}, ...lines.map(text => make('li', {textContent: text}))));
-    part('inject').disabled = false;
+    part('confirm').disabled = false;
   } catch (error) {
-    if (command !== fault) return;
-    part('preview').replaceChildren();
-    part('dialog-refused').textContent = error.message;
+    if (command === chosen) part('dialog-refused').textContent = error.message;
   }
 }
 
 part('command').addEventListener('submit', async event => {
   event.preventDefault();
-  part('inject').disabled = true;
+  part('confirm').disabled = true;
   try {
-    await request('/faults', 'POST', command);
+    await request(command.path, 'POST', command.body);
     part('dialog').close();
   } catch (error) {
     part('dialog-refused').textContent = error.message;
-    part('inject').disabled = false;
+    part('confirm').disabled = false;
   }
 });
 part('cancel').addEventListener('click', () => part('dialog').close());
@@ -210,7 +216,7 @@ part('dialog').addEventListener('click', event => {
 // Clicks on what the server has drawn
 
 async function press(element) {
-  const {heal, load, pay, trace: id} = element.dataset;
+  const {heal, load, pay, offer, trace: id} = element.dataset;
   if (heal) {
     await request(heal === 'all' ? '/faults' : `/faults/${heal}`, 'DELETE');
   } else if (load) {
@@ -219,8 +225,10 @@ async function press(element) {
     await trace((await (await request('/payments', 'POST', {})).json()).id);
   } else if (id) {
     await trace(id);
+  } else if (offer) {
+    openDialog('/nodes', JSON.parse(offer));
   } else {
-    openDialog(element);
+    offerFaults(element);
   }
 }
 
@@ -229,7 +237,7 @@ const busy = new Set();
 
 document.addEventListener('click', async event => {
   const element = event.target.closest(
-    '[data-target], [data-link], [data-bank], [data-heal], [data-load], [data-pay], [data-trace]');
+    '[data-target], [data-link], [data-bank], [data-heal], [data-load], [data-pay], [data-trace], [data-offer]');
   if (!element || busy.has(element)) return;
   // A payment may be over before the second click of a double click.
   if (event.detail > 1 && element.matches('[data-pay], [data-load]')) return;

@@ -22,7 +22,7 @@ struct ConsoleCommand: AsyncParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Option(in: 0...65_535, help: "The port of the page on 127.0.0.1; 0 = any free port.")
     var port = ConsoleCommand.usualPort
-    @Flag(help: "Only show the cluster: no faults, load or payments.") var readOnly = false
+    @Flag(help: "Only show the cluster: no faults, load, payments or changes of nodes.") var readOnly = false
 
     func run() async throws {
         let workspace = location.workspace

@@ -62,6 +62,7 @@ package struct ConsoleHistory: Sendable {
         slot.time = now
         slot.queued = max(slot.queued, snapshot.status.nodes.reduce(0) { $0 + ($1.speed?.queued ?? 0) })
         for node in snapshot.status.nodes { count(node, in: &slot) }
+        lastStatus = lastStatus.filter { id, _ in snapshot.status.nodes.contains { $0.id == id } }
         slots.append(slot)
         // Nobody knows the time of a failover that had ended before the first poll.
         noteFailovers(snapshot.status, at: now, isFirst: last == nil)

@@ -3,6 +3,7 @@ import LocalCluster
 import Reports
 import SuanpanClient
 import Text
+import Wire
 
 /// The latest events. The console finds most of them by comparing a poll with the one before it.
 struct EventList: Sendable {
@@ -29,7 +30,16 @@ struct EventList: Sendable {
         let (active, known) = (now.faults.map(\.number), before.faults.map(\.number))
         for fault in now.faults where !known.contains(fault.number) { add(.bad, "injected: \(fault.text)") }
         for fault in before.faults where !active.contains(fault.number) { add(.good, "healed: \(fault.text)") }
-        for (old, node) in zip(before.status.nodes, now.status.nodes) where node.state != states[node.id] {
+        for old in before.status.nodes where !now.status.nodes.contains(where: { $0.id == old.id }) {
+            states[old.id] = nil
+            add(.soft, "node \(old.id) has left the cluster")
+        }
+        for node in now.status.nodes where node.state != states[node.id] {
+            guard let old = before.status.nodes.first(where: { $0.id == node.id }) else {
+                states[node.id] = node.state
+                add(.soft, "node \(node.id) is added in \(node.dataCentre)")
+                continue
+            }
             // On a busy machine, a node may miss a single poll.
             guard node.state != .unresponsive || old.state == .unresponsive else { continue }
             states[node.id] = node.state
@@ -46,6 +56,18 @@ struct EventList: Sendable {
             let time = won.compactMap(\.failoverMs).max().map { ", after \(Readable.milliseconds($0))" }
             if !won.isEmpty { add(.good, "node \(node.id) is elected to lead \(won.named)\(time ?? "")") }
         }
+    }
+
+    mutating func compare(_ now: Census, with before: Census) {
+        let (map, old) = (now.map, before.map)
+        for node in now.dead where !before.dead.contains(node) { add(.bad, "node \(node) counts as dead") }
+        for node in map.leaving where !old.leaving.contains(node) { add(.soft, "node \(node) is being decommissioned") }
+        if map.wantsRebalance, !old.wantsRebalance { add(.soft, "rebalance started") }
+        for node in map.topology.nodes.map(\.id) {
+            let arriving = map.shards(of: node).filter { !old.wanted($0).contains(node) }
+            if !arriving.isEmpty { add(.soft, "node \(node) receives \(arriving.named)") }
+        }
+        if old.wantsRebalance, !map.wantsRebalance { add(.good, "rebalance ended") }
     }
 
     mutating func compare(_ now: ClearingSnapshot, with before: ClearingSnapshot?) {

@@ -1,4 +1,5 @@
 import ClearingModel
+import Growth
 import LocalCluster
 import Reports
 
@@ -9,6 +10,7 @@ struct ShardTable {
     private static let mostRows = 24
 
     let status: ClusterStatus
+    let moves: [MoveProgress]
 
     var markup: Markup {
         let (waiting, underReplicated) = (status.leaderless, status.underReplicated)
@@ -31,14 +33,14 @@ struct ShardTable {
             <tr><th>shard</th>\(names)<th title='The last failover time of the shard'>failover</th></tr>
             \(groups.map(row))</table></div>
             <p class='soft keys'><i class='leader'></i> leader <i class='follower'></i> follower \
-            <i class='not-voting'></i> not voting <i class='down'></i> node down</p>
+            <i class='learner'></i> learner <i class='not-voting'></i> not voting <i class='down'></i> node down</p>
 
             """
     }
 
     private func row(_ group: ClusterStatus.Group) -> Markup {
         let cells = status.nodes.map { node -> Markup in
-            guard group.replicas.contains(node.id) else { return "<td></td>" }
+            guard group.replicas.contains(node.id) || move(of: group, to: node) != nil else { return "<td></td>" }
             let (cssClass, words) = part(of: node, in: group)
             return "<td><i class='\(cssClass)' title='node \(Int(node.id)) \(words)'>\(cssClass)</i></td>"
         }
@@ -48,9 +50,16 @@ struct ShardTable {
         return "<tr data-key='\(name)'><th>\(name)</th>\(cells)\(failover)</tr>\n"
     }
 
+    private func move(of group: ClusterStatus.Group, to node: ClusterStatus.Node) -> MoveProgress? {
+        moves.first { $0.move.shard.rawValue == group.id && $0.move.to.rawValue == node.id }
+    }
+
     /// A class of console.css, and the text for tooltips and screen readers.
     private func part(of node: ClusterStatus.Node, in group: ClusterStatus.Group) -> (String, String) {
         guard node.state == .running else { return ("down", node.state.rawValue) }
+        if let move = move(of: group, to: node), group.leader != node.id {
+            return ("learner", "learner, \(Int(100 * move.share))% copied")
+        }
         if let notVoting = node.notVoting.first(where: { $0.shard == group.id }) {
             return ("not-voting", "not voting, because \(notVoting.reason.why)")
         }

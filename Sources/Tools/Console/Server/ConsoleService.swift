@@ -22,6 +22,8 @@ enum ConsoleRoute: Sendable {
     case pay
     case startLoad
     case stopLoad
+    case previewChange
+    case change
 
     static let all = HTTPRoutes<ConsoleRoute>([
         "GET /": .file(.init(Embedded.text("console/console.html"), as: "text/html")),
@@ -31,6 +33,7 @@ enum ConsoleRoute: Sendable {
         "GET /events": .events, "GET /payment/*": .payment,
         "POST /faults/plan": .preview, "POST /faults": .inject, "DELETE /faults": .heal, "DELETE /faults/*": .heal,
         "POST /payments": .pay, "POST /load": .startLoad, "DELETE /load": .stopLoad,
+        "POST /nodes/plan": .previewChange, "POST /nodes": .change,
     ])
 }
 
@@ -89,8 +92,17 @@ struct ConsoleService: Sendable {
         case .stopLoad:
             await watch.stopLoad()
             connection.send(.json([String: Int]()))
+        case .previewChange: connection.send(.json(["effects": try await source.preview(change(of: request))]))
+        case .change:
+            try await source.begin(change(of: request))
+            connection.send(.json([String: Int]()))
         }
         if request.head.method != .GET { await watch.refresh() }
+    }
+
+    private func change(of request: HTTPRequest) throws(HTTPError) -> NodeChange {
+        if let change = try? JSON.decode(NodeChange.self, from: request.body.readableBytesView) { return change }
+        throw HTTPError(.badRequest, #"this is no change of the nodes: give one such as {"decommission": {"node": 3}}"#)
     }
 
     private func fault(of request: HTTPRequest) throws(HTTPError) -> Fault {

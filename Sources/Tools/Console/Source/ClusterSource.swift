@@ -8,10 +8,11 @@ import Workload
 ///
 /// ```
 /// snapshot, meters             an operator's requests to the nodes, and the supervisor's list of faults
-/// clearing, payment, outcomes  a regulator's client, which stays connected
+/// clearing, payment, outcomes  a regulator's client, which stays connected; also for the census
 /// follow                       a regulator's subscription
 /// pay, load                    the certificates of the simulated institutions
 /// inject, heal                 the supervisor
+/// begin                        a `MapEditor`, with the operator's certificate
 /// ```
 package actor ClusterSource: ConsoleSource {
     let workspace: Workspace
@@ -36,9 +37,16 @@ package actor ClusterSource: ConsoleSource {
         let text = FileStore.read(workspace.topologyFile) ?? ""
         if let known, known.text == text { return known.topology }
         let topology = try workspace.topology()
+        defer { known = (text, topology) }
+        // Clients follow the map, as long as they reach one of its nodes.
+        if let old = known?.topology, old.cluster == topology.cluster,
+            old.nodes.contains(where: topology.nodes.contains)
+        {
+            return topology
+        }
         // Its subscription would wait for the old nodes for ever.
         follower?.close()
-        (known, client, follower) = ((text, topology), nil, nil)
+        (client, follower) = (nil, nil)
         return topology
     }
 

@@ -13,6 +13,8 @@ package protocol ConsoleSource: Sendable {
     func snapshot() async throws -> ClusterSnapshot
     /// The settlement windows, and the participants' liquidity and names.
     func clearing() async throws -> ClearingSnapshot
+    /// The map and the moves, as the directory's leader knows them.
+    func census() async throws -> Census
     /// The metrics of the nodes that respond, by their ids.
     func meters() async throws -> [UInt32: NodeMeters]
     /// Passes on new authorisation requests and outcomes, until `receive` returns `false`.
@@ -33,6 +35,21 @@ package protocol ConsoleSource: Sendable {
     func inject(_ fault: Fault) async throws -> ActiveFault
     /// Ends the faults with these numbers, or all of them, and returns them.
     func heal(_ numbers: [Int]) async throws -> [ActiveFault]
+    /// What a change would move. Changes nothing, and throws if the cluster would refuse it.
+    func preview(_ change: NodeChange) async throws -> [String]
+    /// Changes the map. The cluster then moves the replicas by itself.
+    func begin(_ change: NodeChange) async throws
+}
+
+/// What the buttons under "Moves" request.
+package enum NodeChange: Codable, Hashable, Sendable {
+    /// Starts one more node on this machine, and moves replicas to it.
+    case add(city: String)
+    case decommission(node: UInt32)
+    /// Cancels a decommission.
+    case keep(node: UInt32)
+    case rebalance
+    case cancelRebalance
 }
 
 /// The cluster at one moment.

@@ -1,3 +1,4 @@
+import ClearingModel
 import LocalCluster
 import Reports
 import Text
@@ -5,7 +6,7 @@ import Wire
 
 /// The cities, their nodes, and the links between them, as a drawing. A click on a part of it opens the dialog with the
 /// faults that fit.
-struct ClusterMap {
+struct MapDrawing {
     /// If there are more shards, a node has their number instead of squares.
     private static let mostSquares = 24
     private static let columns = 7
@@ -20,8 +21,10 @@ struct ClusterMap {
     /// By leader; 0 = no leader.
     private let groups: [UInt32: [ClusterStatus.Group]]
     private let hasSquares: Bool
+    private let moves: MovePanel?
 
-    init(_ snapshot: ClusterSnapshot, isReadOnly: Bool) {
+    init(_ snapshot: ClusterSnapshot, moves: MovePanel?, isReadOnly: Bool) {
+        self.moves = moves
         self.snapshot = snapshot
         self.isReadOnly = isReadOnly
         cut = snapshot.faults.partitionedLinks
@@ -81,11 +84,13 @@ struct ClusterMap {
     // MARK: - Nodes
 
     private func circle(of node: ClusterStatus.Node, at position: MapLayout.Point) -> Markup {
-        let problem = problem(of: node)
+        let change = moves?.change(of: NodeID(node.id))
+        let problem = problem(of: node, isChanging: change != nil)
         let led = groups[node.id] ?? []
         let task = led.isEmpty ? "leads no shard" : "leads \(led.named)"
         let name = "node \(node.id)"
-        let cssClass = node.state == .running && problem != nil ? "running degraded" : node.state.rawValue
+        let look = problem != nil ? " degraded" : change != nil ? " changing" : ""
+        let cssClass = node.state.rawValue + (node.state == .running ? look : "")
         // The shape shows the state too, for people who do not see the colour.
         let corner = node.state == .paused ? 5.0 : MapLayout.radius
         let button = button("data-target", "\(node.id)", name: name)
@@ -93,10 +98,10 @@ struct ClusterMap {
         return """
             <g class='node \(cssClass)' data-key='\(name)'\(button) \
             transform='translate(\(position.x) \(position.y))'>\
-            <title>\(name) in \(node.dataCentre): \(problem ?? "running"), \(task)</title>\
+            <title>\(name) in \(node.dataCentre): \(problem ?? change ?? "running"), \(task)</title>\
             <rect class='disc' x='-17' y='-17' width='34' height='34' rx='\(corner)'/>\(slash)\
             <text class='digits' y='5'>\(Int(node.id))</text>\
-            \(hasSquares ? squares(led) : number(led))\(caption(problem, below: led))</g>
+            \(hasSquares ? squares(led) : number(led))\(caption(problem ?? change, below: led))</g>
 
             """
     }
@@ -128,14 +133,19 @@ struct ClusterMap {
     }
 
     /// What is wrong with a node, in a few words; `nil` = nothing.
-    private func problem(of node: ClusterStatus.Node) -> String? {
-        guard node.state == .running else { return node.state.rawValue }
+    private func problem(of node: ClusterStatus.Node, isChanging: Bool) -> String? {
+        guard node.state == .running else {
+            return moves?.census.dead.contains(NodeID(node.id)) == true ? "dead" : node.state.rawValue
+        }
         if isIsolated(node.id) { return "isolated" }
         let faults = snapshot.faults.faults(of: node.id)
         if faults.disk.stalls { return "stalled disk" }
         if !faults.disk.isClear { return "disk fault" }
         if faults.areClientsPartitioned { return "no clients" }
         if faults.clockMilliseconds != 0 { return "clock skew" }
+        // A learner does not vote, and is behind.
+        let arriving = (moves?.moves ?? []).filter { $0.move.to.rawValue == node.id }.map(\.move.shard.rawValue)
+        if isChanging, node.notVoting.allSatisfy({ arriving.contains($0.shard) }) { return nil }
         if !node.notVoting.isEmpty { return "\(node.notVoting.count) not voting" }
         if node.lacksRuns != nil { return "lacks runs" }
         return snapshot.status.isBehind(node) ? "catching up" : nil

@@ -2,7 +2,7 @@ import LocalCluster
 import Reports
 import Wire
 
-extension ClusterMap {
+extension MapDrawing {
     /// The lines of more cities would hide the texts.
     private static let mostCitiesWithTexts = 6
 

@@ -1,0 +1,46 @@
+import ClearingModel
+import Growth
+import LocalCluster
+import SuanpanClient
+import Text
+import Wire
+
+/// Watches the moves of replicas, and changes the map.
+extension ClusterSource {
+    /// More would not fit into the dialog.
+    private static let mostMoves = 6
+
+    package func census() async throws -> Census {
+        try await workspace.query { try await query { try await $0.send(CensusRequest()) } }
+    }
+
+    package nonisolated func preview(_ change: NodeChange) async throws -> [String] {
+        let plan = try await MapEditor(workspace).plan(MapChange(change))
+        let (preview, moves) = (plan.preview, plan.preview.moves)
+        let bytes = moves.reduce(0) { $0 + $1.bytes }
+        let sum = "\(moves.count.counted("move")), \(bytes.sizeText), about \(preview.seconds.timeText)"
+        let shown = moves.prefix(Self.mostMoves).map { move in
+            "\([move.shard].named) moves\(move.from.map { " from node \($0)" } ?? "") to node \(move.to)"
+        }
+        return plan.added.map { "node \($0.id) starts in \($0.dataCentre)" }
+            + [moves.isEmpty ? "no replica moves" : sum] + shown
+            + (moves.count > shown.count ? ["and \(moves.count - shown.count) more"] : []) + preview.blockers
+    }
+
+    package nonisolated func begin(_ change: NodeChange) async throws {
+        try await MapEditor(workspace).begin(MapChange(change))
+    }
+}
+
+extension MapChange {
+    fileprivate init(_ change: NodeChange) {
+        self =
+            switch change {
+            case .add(let city): .add([NewNode(city: city)], rebalance: true)
+            case .decommission(let node): .decommission([NodeID(node)])
+            case .keep(let node): .keep([NodeID(node)])
+            case .rebalance: .rebalance(true)
+            case .cancelRebalance: .rebalance(false)
+            }
+    }
+}
