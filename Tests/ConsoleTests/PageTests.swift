@@ -46,7 +46,7 @@ struct PageTests {
             .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
         let state = ClusterState(
             cluster: "", nodes: topology.nodes.map { ClusterState.Node($0) }, allowFaults: true, participants: 0)
-        return try ActiveFault(fault, in: .of(state, topology, nil, reports: []))
+        return try ActiveFault(fault, in: .of(state, topology, nil, replies: [:]))
     }
 
     private func sections(_ state: ConsoleState, isReadOnly: Bool = false) -> [String: String] {
