@@ -122,28 +122,16 @@ struct ClockTests {
         #expect(!machine.has(.connectionRefused) && client.frames.map(\.0.type) == [.hello])
     }
 
-    @Test("a command for a replica that is not there, or for no shard at all, changes nothing and says why")
+    @Test("a command that is impossible changes nothing, and says why")
     func impossibleCommands() throws {
         let scenario = try Scenario(shards: 1)
-        let cluster = scenario.cluster
         let shard = ShardID(1)
-        let three = ReplicaID(3)
         func reply(_ operation: Operation) throws -> OperateReply {
             scenario.operatorClient.frames = []
             scenario.operate(operation, shard: shard)
             let (_, body) = try #require(scenario.operatorClient.frames.first { $0.0.type == .operateReply })
             return try body.withUnsafeBytes { try OperateReply.decode($0) }
         }
-        let other = ReplicaID(node: three.node, incarnation: Incarnation(7))
-        let mistyped = try reply(.replaceReplica(shard: shard, with: other))
-        #expect(mistyped.result == .notNow && mistyped.message.contains("connected as incarnation 1"))
-        let leader = try #require(cluster.leader(of: shard))
-        let own = ReplicaID(node: leader, incarnation: Incarnation(5))
-        #expect(try reply(.replaceReplica(shard: shard, with: own)).result == .notNow)
-        cluster.run(milliseconds: 2_000)
-        #expect(cluster.isVoter(three, of: shard) && cluster.leader(of: shard) == leader)
-        #expect(cluster.isVoter(ReplicaID(node: leader, incarnation: Incarnation(1)), of: shard))
-        #expect(try reply(.replaceReplica(shard: ShardID(9), with: three)).result == .unknownShard)
         #expect(try reply(.transferLeadership(shard: ShardID(9), to: nil)).result == .unknownShard)
         #expect(try reply(.recoverShard(shard)).result == .notNow)
     }

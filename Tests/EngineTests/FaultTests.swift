@@ -258,9 +258,9 @@ struct FaultTests {
         late.disk.freeBytes = 1_000
         cluster.start(late.node)
         cluster.run(milliseconds: 3_000)
-        #expect(!late.engine!.isRunning && late.has(.diskFull))
+        #expect(late.engine?.isRunning == false && late.has(.diskFull))
         late.disk.freeBytes = 1 << 40
-        cluster.expect(late.engine!.isRunning)
+        cluster.expect(late.engine?.isRunning == true)
     }
 
     @Test(

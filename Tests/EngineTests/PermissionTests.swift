@@ -71,10 +71,14 @@ struct PermissionTests {
         try expect(".......OR.", DirectoryListRequest(.permissions))
         try expect("DCIXMASORN", DirectoryListRequest(.merchants))
         try expect("DCIXMASORN", DirectoryListRequest(.profiles))
+        try expect(".......OR.", CensusRequest())
+        try expect(".......O..", MapEditRequest(.rebalance(true), after: 9))
+        try expect(".......O..", FoundRequest(.inspect, to: NodeID(1)))
+        try expect(".......O..", NodeRequest(.status, to: NodeID(1)))
         let absent = ShardID(9)
         for operation in [
             Operation.transferLeadership(shard: absent, to: nil), .recoverShard(absent),
-            .replaceReplica(shard: absent, with: ReplicaID(1)), .restartCredits(source: absent, destination: shard),
+            .restartCredits(source: absent, destination: shard),
             .confirmDate(shard: absent, today: scenario.day),
         ] {
             try expect(".......O..", OperateRequest(operation))

@@ -20,16 +20,16 @@ struct RetainedDaysTests {
         return machine
     }
 
-    @Test("is the topology's")
+    @Test("is the map's")
     func topology() {
         var topology = ClusterTopology.sample()
         topology.retainedDays = 5
         let configuration = EngineConfiguration(
-            replica: ReplicaID(1), topology: topology, seed: 1, secret: testSecret)
+            replica: ReplicaID(1), map: ClusterMap(topology, founding: 1), seed: 1, secret: testSecret)
         #expect(configuration.ledgerOptions.retainedClosedDays == 5)
     }
 
-    @Test("must be that of the checkpoint: otherwise the node does not start, and says which number belongs there")
+    @Test("must be that of the checkpoint: otherwise the node does not start, and says why")
     func checkpoint() throws {
         let scenario = try Scenario(shards: 1) { $0.ledgerOptions.checkpointIntervalBytes = 4 << 10 }
         let cluster = scenario.cluster
@@ -37,29 +37,10 @@ struct RetainedDaysTests {
         cluster.run(milliseconds: 2_000)
         let machine = try Self.startMisled(scenario)
         let failure = try #require(machine.fatal)
-        #expect(failure.isConfiguration && failure.text.contains("write 'retainedDays: 2'"), "\(failure.text)")
+        #expect(failure.isConfiguration && failure.text.contains("keeps 2 closed days"), "\(failure.text)")
         cluster.start(machine.node)
         let level = cluster.reaches(cluster.isLevel, within: 20_000)
         #expect(level && cluster.hashesAgree)
         scenario.expectKnown(decided.suffix(5))
-    }
-
-    @Test("must be the same on all nodes: without a checkpoint, the others refuse the node that has another")
-    func firstContact() throws {
-        let scenario = try Scenario(shards: 1)
-        let cluster = scenario.cluster
-        _ = try scenario.pay(1...10)
-        let machine = try Self.startMisled(scenario)
-        cluster.run(milliseconds: 1_000)
-        #expect(machine.fatal == nil)
-        for other in cluster.machines where other.node != machine.node {
-            let reasons = other.log.flatMap { $0.fields.map(\.value) }
-            #expect(reasons.contains { $0.contains("node \(machine.node)") && $0.contains("in 'retainedDays'") })
-        }
-        #expect(scenario.decide(scenario.payment(11, from: 0, to: 1))?.outcome == .accepted)
-        cluster.kill(machine.node)
-        cluster.start(machine.node)
-        let level = cluster.reaches(cluster.isLevel, within: 20_000)
-        #expect(level && cluster.hashesAgree)
     }
 }

@@ -19,6 +19,7 @@ struct TopologyDigestTests {
         case .nextDayOpens: topology.calendar.nextDayOpens -= 1
         case .previousDayCloses: topology.calendar.previousDayCloses += 1
         case .retainedDays: topology.retainedDays += 1
+        case .founding: break
         }
     }
 
@@ -29,20 +30,23 @@ struct TopologyDigestTests {
             .sample(),
             configure: { configuration in
                 guard configuration.replica.node == misled else { return }
-                Self.change(key, in: &configuration.topology)
-                configuration.ledgerOptions.retainedClosedDays = configuration.topology.retainedDays
+                var topology = configuration.map.topology
+                Self.change(key, in: &topology)
+                configuration = EngineConfiguration(
+                    replica: configuration.replica, map: ClusterMap(topology, founding: key == .founding ? 2 : 1),
+                    seed: 1, secret: testSecret, logOptions: configuration.logOptions)
             })
         cluster.run(milliseconds: 200)
         for machine in cluster.machines {
             #expect(!machine.log.contains { $0.kind == .peerConnected && machine.node == misled })
-            let blamesItself = machine.engine?.notVoting(.directory)?.why.contains("another topology") == true
+            let blamesItself = machine.engine?.notVoting(.directory)?.why.contains("another founding") == true
             #expect(blamesItself == (machine.node == misled))
             let texts = machine.log.flatMap { $0.fields.map(\.value) }
             #expect(texts.contains { $0.contains("node 2") && $0.contains("'\(key)'") }, "\(texts)")
         }
     }
 
-    @Test("a client with another value is refused, with the reason", arguments: TopologyDigest.Key.allCases)
+    @Test("a client that would route differently is refused, with the reason", arguments: TopologyDigest.Key.allCases)
     func clients(key: TopologyDigest.Key) throws {
         let cluster = EngineCluster(.sample())
         var copy = cluster.topology
@@ -51,7 +55,9 @@ struct TopologyDigestTests {
         let hello = Hello(cluster: copy.cluster, side: .client, name: "test", digest: TopologyDigest(copy))
         cluster.connect(client, to: NodeID(1), hello: hello)
         cluster.settle()
-        if key == .retainedDays { return #expect(client.refusals[0] == nil && client.connection != nil) }
+        if !TopologyDigest.Key.routing.contains(key) {
+            return #expect(client.refusals[0] == nil && client.connection != nil)
+        }
         let refusal = try #require(client.refusals[0])
         #expect(refusal.code == .wrongCluster && refusal.message.contains("'\(key)'") && client.connection == nil)
     }

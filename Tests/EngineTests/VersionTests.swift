@@ -29,7 +29,7 @@ struct VersionTests {
         var notice = WireWriter()
         notice.u8(0)
         // Schema, version of the directory, windows, two times, and no leaderships or state hashes.
-        notice.u16(11)
+        notice.u16(12)
         notice.u64(0)
         notice.u32(1)
         notice.u32(0)
@@ -43,6 +43,6 @@ struct VersionTests {
         cluster.settle()
         let refusal = try #require(peer.client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && peer.client.connection == nil)
-        #expect(refusal.message.hasPrefix("node 3 writes entries of schema 11, and node 1 of schema 10"), "\(refusal)")
+        #expect(refusal.message.hasPrefix("node 3 writes entries of schema 12, and node 1 of schema 11"), "\(refusal)")
     }
 }

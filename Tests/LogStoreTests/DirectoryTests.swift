@@ -1,6 +1,7 @@
 import ClearingModel
 import Ledger
 import LogStore
+import Raft
 import TestKit
 import Testing
 import Wire
@@ -9,7 +10,8 @@ import Wire
 @Suite struct DirectoryTests {
     @Test func namesReadBackAsTheyAreWritten() {
         let names: [FileName] = [
-            .identity, .identityTemporary, .segment(42), .spareSegment, .checkpoint(ShardID(7), LogIndex(99)),
+            .identity, .identityTemporary, .map, .mapTemporary, .segment(42), .spareSegment,
+            .checkpoint(ShardID(7), LogIndex(99)),
             .checkpointTemporary(ShardID(256)), .snapshotIncoming(ShardID(3), LogIndex(12)),
         ]
         for name in names { #expect(FileName(name.description) == name) }
@@ -56,7 +58,7 @@ import Wire
         harness.reopen()
         harness.settle()
         #expect(harness.events.refusal == .unsupportedVersion(2, file: .identity))
-        #expect("\(harness.events.refusal!)".contains("identity has format version 2, this program reads 7"))
+        #expect("\(harness.events.refusal!)".contains("identity has format version 2, this program reads 8"))
     }
 
     @Test func theSegmentsSpeakWhereTheIdentityIsLost() throws {
@@ -157,6 +159,47 @@ import Wire
         let batches = harness.disk.anatomy().batches
         #expect(batches.count == before + 1)
         #expect(batches.last?.flags == 1 && batches.last?.records.isEmpty == true)
+    }
+
+    @Test func aShardWithoutAReplicaHoldsNoSegmentBack() throws {
+        let harness = LogHarness.fresh(segmentBytes: 64 << 10)
+        for i in UInt64(1)...60 { harness.write { $0.append([sample(i, 1, bytes: 1_000)], shard: one) } }
+        harness.checkpoint(one, index: LogIndex(30), CheckpointContent(state: Slab([1]), index: [Slab([2])]))
+        let state = HardState(term: Term(7), vote: ReplicaID(2), commit: LogIndex(60))
+        let others = Membership(voters: [ReplicaID(1), ReplicaID(2), ReplicaID(4)])
+        harness.write { $0.appendHardState(state, shard: one) }
+        harness.write { $0.appendLogStart(shard: one, index: LogIndex(70), term: Term(7), membership: others) }
+        harness.log.removeCheckpoints(of: one, ops: &harness.ops)
+        for i in UInt64(1)...20 { harness.write { $0.append([sample(i, 1, bytes: 1_000)], shard: two) } }
+        let all = harness.disk.segmentNumbers
+        for from in [LogIndex(71), nil] {
+            #expect(harness.disk.segmentNumbers == all, "a replica needs two checkpoints")
+            harness.log.expire(retained: [(one, from)], ops: &harness.ops, events: &harness.events)
+            harness.settle()
+        }
+        #expect(harness.disk.segmentNumbers.count <= 3 && all.count > 5)
+        let left = try harness.recovered(one)
+        #expect(left.checkpoints.isEmpty && left.raft.fence.isEmpty && left.raft.membership == others)
+        #expect(left.raft.hardState.term == state.term && left.raft.hardState.vote == state.vote)
+        #expect(
+            left.raft.lastIndex == LogIndex(70) && harness.readAll(two, from: LogIndex(1), through: LogIndex(20)) != nil
+        )
+    }
+
+    @Test func theMapFileNeedsOneIntactHalf() {
+        let file = MapFile(ClusterMap(.sample(), founding: 9), isPrepared: true)
+        func read(_ bytes: [UInt8]) -> MapFile? { bytes.withUnsafeBytes { MapFile($0) } }
+        let (whole, half) = (file.encoded, file.encoded.count / 2)
+        #expect(read(whole) == file && half % 4_096 == 0 && whole.starts(with: "SUANMAP1".utf8))
+        // The magic, the version, the flag, the length and the map.
+        for offset in [0, 8, 12, 16, 19, 20, 100] {
+            var bytes = whole
+            bytes[offset] ^= 0x80
+            #expect(read(bytes) == file)
+            bytes[half + offset] ^= 0x80
+            #expect(read(bytes) == nil)
+        }
+        for count in [0, 1, 40, 100] { #expect(read(Array(whole.prefix(count))) == nil) }
     }
 
     @Test func aSegmentGoesOnlyWhenNothingNeedsIt() throws {

@@ -25,8 +25,10 @@ struct RaftMembershipTests {
         let alone = ReplicaGroup(1)
         alone.elect(1)
         #expect(alone.change(1, .remove(replica(1))) == .refused(.lastVoter))
-        let full = Membership(voters: (1...7).map { replica($0) })
-        #expect(throws: MembershipRefusal.tooManyReplicas) { try full.applying(.addLearner(replica(8))) }
+        // Seven replicas, of which one moves.
+        let full = Membership(voters: (1...7).map { replica($0) }, learners: [replica(8)])
+        #expect((try? Membership(voters: full.voters).applying(.addLearner(replica(8)))) == full)
+        #expect(throws: MembershipRefusal.tooManyReplicas) { try full.applying(.addLearner(replica(9))) }
     }
 
     @Test("a wiped disk comes back as a new incarnation: remove, add as learner, promote")

@@ -269,6 +269,7 @@ package final class EngineCluster {
             }
         }
         if !machine.holdsDisk { releaseDisk(machine) }
+        for (request, reply) in effects.nodeRequests { machine.engine?.reply(NodeReply(request.argument), to: reply) }
         for id in effects.dirty { deliver(output(id), from: id, of: machine) }
         for id in effects.close + effects.abort {
             if let (other, _) = machine.links.first(where: { $0.value == id }) {

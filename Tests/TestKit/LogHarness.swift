@@ -11,7 +11,7 @@ package final class LogHarness {
     package static let membership = Membership(
         voters: (1...3).map { ReplicaID(node: NodeID($0), incarnation: Incarnation(1)) })
 
-    package private(set) var disk = MemoryDisk()
+    package private(set) var disk: MemoryDisk
     package var log: NodeLog
     package var random: SeededRandom
     package var events: [LogEvent] = []
@@ -21,8 +21,9 @@ package final class LogHarness {
 
     package init(
         seed: UInt64 = 1, segmentBytes: Int = 256 << 10, cluster: ClusterID = LogHarness.cluster,
-        me: ReplicaID = LogHarness.me, shards: [ShardID] = LogHarness.shards
+        me: ReplicaID = LogHarness.me, shards: [ShardID] = LogHarness.shards, disk: MemoryDisk = MemoryDisk()
     ) {
+        self.disk = disk
         var options = NodeLog.Options()
         options.segmentBytes = segmentBytes
         options.batchBytes = 64 << 10
@@ -37,10 +38,9 @@ package final class LogHarness {
 
     /// A log on a copy of the disk. It has not recovered yet.
     package func copy() -> LogHarness {
-        let copy = LogHarness(
-            segmentBytes: log.options.segmentBytes, cluster: log.cluster, me: log.me, shards: log.shards)
-        copy.disk = disk.copy()
-        return copy
+        LogHarness(
+            segmentBytes: log.options.segmentBytes, cluster: log.cluster, me: log.me, shards: log.shards,
+            disk: disk.copy())
     }
 
     package var isIdle: Bool { ops.isEmpty && lanes[0].isEmpty && lanes[1].isEmpty }

@@ -41,6 +41,8 @@ package struct EngineConfiguration: Sendable {
     /// If a group's newest checkpoint is this many segments old, the group takes a new checkpoint early. Otherwise the
     /// log could not delete its old segments.
     package var checkpointLagSegments: UInt64 = 4
+    /// The pace of old entries and runs; see `CopyBudget`.
+    package var copyBytesPerSecond = Limits.copyBytesPerSecond
 
     /// - Parameter ledgerOptions: with `nil`, the usual ones, with the map's number of retained days.
     package init(

@@ -120,7 +120,7 @@ struct RepairTests {
         cluster.kill(node)
         cluster.wipe(node)
         cluster.start(node)
-        try scenario.replaceReplicas(of: victim)
+        try scenario.awaitVotes(of: victim)
         _ = try scenario.pay(21...40)
         cluster.run(milliseconds: 3_000)
         cluster.kill(node)
@@ -318,13 +318,11 @@ final class TestPeer {
         client = TestClient([.node(replica.node)])
         self.cluster = cluster
         self.machine = machine
-        var topology = cluster.topology
-        topology.retainedDays = machine.engine!.configuration.ledgerOptions.retainedClosedDays
         cluster.connect(
             client, to: machine.node,
             hello: Hello(
                 cluster: cluster.topology.cluster, side: .peer, replica: replica, name: "test",
-                digest: TopologyDigest(topology)))
+                digest: TopologyDigest(cluster.firstMap)))
     }
 
     func send(_ type: FrameType, _ body: [UInt8]) {

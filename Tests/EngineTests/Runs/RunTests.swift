@@ -128,7 +128,7 @@ struct RunTests {
         try runs.moveToRuns(kept[kept.count - 1].0.id)
         cluster.wipe(machine.node)
         cluster.start(machine.node)
-        try runs.scenario.replaceReplicas(of: machine)
+        try runs.scenario.awaitVotes(of: machine)
         cluster.expect(runs.runsAreEqual)
         #expect(try #require(machine.engine).metrics.fetchedRunBytes > 0 && machine.has(.snapshotApplied))
         cluster.run(milliseconds: 1_000)

@@ -157,7 +157,7 @@ struct BackfillTests {
         cluster.wipe(node)
         wiped.disk.freeBytes = 1 << 30 + 1
         cluster.start(node)
-        try scenario.replaceReplicas(of: wiped)
+        try scenario.awaitVotes(of: wiped)
         return (leader, wiped)
     }
 

@@ -109,7 +109,7 @@ struct SnapshotTests {
         let (scenario, cluster, dead, kept) = try Self.lagging()
         cluster.wipe(dead)
         cluster.start(dead)
-        try scenario.replaceReplicas(of: cluster.machine(dead))
+        try scenario.awaitVotes(of: cluster.machine(dead))
         #expect(cluster.machine(dead).has(.snapshotApplied))
         let leader = cluster.leader(of: ShardID(1))
         let other = try #require(cluster.machines.first { $0.node != dead && $0.node != leader }?.node)
@@ -129,36 +129,17 @@ struct SnapshotTests {
         cluster.kill(dead)
         cluster.wipe(dead)
         cluster.start(dead)
-        cluster.link()
-        let replica = cluster.machine(dead).replica
+        let replica = ReplicaID(node: dead, incarnation: Incarnation(2))
         let engine = try #require(cluster.machine(leader).engine)
-        func perform() throws -> OperateReply.Result? {
-            scenario.operatorClient.frames = []
-            scenario.operate(.replaceReplica(shard: ShardID(1), with: replica), shard: ShardID(1))
-            let frame = scenario.operatorClient.frames.first { $0.0.type == .operateReply }
-            return try frame.map { try $0.1.withUnsafeBytes { try OperateReply.decode($0) }.result }
-        }
-        #expect(try perform() == .started)
-        // The learner may vote once its leader has sent it a recovery grant.
-        let new = try #require(cluster.machine(dead).engine)
-        func mayVote() -> Bool {
-            (0..<new.inspectedGroups).map { new.inspectGroup($0) }
-                .contains { $0.shard == ShardID(1) && $0.raft.fence.isEmpty }
-        }
-        cluster.expect(engine.membership(of: ShardID(1)).learners.contains(replica) && mayVote(), within: 10_000)
-        // Nobody but the leader makes anything durable now.
+        // From the promotion on, nobody but the leader makes anything durable.
         let others = cluster.machines.filter { $0.node != leader }
-        for machine in others { machine.holdsDisk = true }
-        cluster.expect(engine.membership(of: ShardID(1)).voters.contains(replica), within: 5_000)
+        for machine in others { machine.stopsDisk = { _ in engine.membership(of: ShardID(1)).isVoter(replica) } }
+        try cluster.require(engine.membership(of: ShardID(1)).isVoter(replica), within: 10_000)
         cluster.run(milliseconds: 1_500)
-        #expect(try perform() == .started)
-        #expect(!cluster.machine(leader).has(.replicaReplaced))
-        for machine in others {
-            machine.holdsDisk = false
-            cluster.releaseDisk(machine)
-        }
-        cluster.expect(cluster.machine(leader).has(.replicaReplaced), within: 5_000)
-        #expect(try perform() == .done)
+        #expect(engine.census.leader(of: ShardID(1))?.replica.others == [replica])
+        for machine in others { (machine.holdsDisk, machine.stopsDisk) = (false, { _ in false }) }
+        for machine in others { cluster.releaseDisk(machine) }
+        cluster.expect(engine.census.leader(of: ShardID(1))?.replica.voters.contains(replica) == true)
     }
 
     @Test(

@@ -35,6 +35,12 @@ final class DirectoryDriver {
         return reply
     }
 
+    func apply(_ map: ClusterMap) -> MapEditReply? {
+        var builder = EntryBuilder()
+        guard builder.add(map), case .map(let reply) = apply(&builder).first else { return nil }
+        return reply
+    }
+
     /// As the first leader does.
     func log(_ secret: ClusterSecret) {
         var builder = EntryBuilder()
@@ -57,6 +63,22 @@ final class DirectoryDriver {
 
 @Suite("Directory")
 struct DirectoryLedgerTests {
+    @Test("keeps the map with the highest number, also in its state, and gives it no version")
+    func map() throws {
+        let driver = DirectoryDriver()
+        var map = ClusterMap(.sample(), founding: 9)
+        let steps: [(UInt64, MapEditReply.Result)] = [(1, .conflict), (2, .done), (5, .done), (5, .conflict)]
+        for (number, result) in steps {
+            (map.number, map.edits) = (number, map.edits + 1)
+            #expect(driver.apply(map) == MapEditReply(result, number: number))
+            let restored = try DirectoryLedger(
+                restoring: driver.ledger.encodeState(), cluster: testCluster,
+                maximumParticipants: Limits.maximumParticipants)
+            #expect(restored.map == driver.ledger.map && (restored.map == map) == (result == .done))
+        }
+        #expect(driver.ledger.version == .zero)
+    }
+
     func permission(
         _ instructing: UInt32, _ debtors: Permission.Debtors, kinds: InstructionKinds = .payments, amount: UInt64 = 5,
         direct: UInt64 = 5, cap: UInt64 = 0

@@ -126,8 +126,7 @@ final class Moves {
 
     func sent(_ entries: [RaftEntry], in engine: Engine) {
         let bytes = entries.reduce(0) { $0 + $1.payload.count }
-        budget.spend(
-            bytes, now: engine.now, isBusy: engine.backfill.isBusy, syncAge: engine.persists.age(now: engine.now))
+        budget.spend(bytes, in: engine)
     }
 
     private func readForLearners(in engine: Engine) {

@@ -12,8 +12,10 @@ struct CopyBudget {
     /// The next request waits until then.
     private(set) var due = MonotonicTime(0)
 
-    mutating func spend(_ bytes: Int, now: MonotonicTime, isBusy: Bool, syncAge: MonotonicTime.Span) {
-        let rate = Limits.copyBytesPerSecond * (syncAge > Self.slowSync ? 1 : isBusy ? 2 : 8) / 2
+    mutating func spend(_ bytes: Int, in engine: Engine) {
+        let now = engine.now
+        let halves: UInt64 = engine.persists.age(now: now) > Self.slowSync ? 1 : engine.backfill.isBusy ? 2 : 8
+        let rate = engine.configuration.copyBytesPerSecond * halves / 2
         if due + Self.burst < now { due = MonotonicTime(now.rawValue - Self.burst.nanoseconds) }
         due = due + MonotonicTime.Span(nanoseconds: UInt64(bytes) * 1_000_000_000 / rate)
     }
@@ -21,7 +23,7 @@ struct CopyBudget {
 
 extension Engine {
     func noteCopied(_ bytes: Int) {
-        copyBudget.spend(bytes, now: now, isBusy: backfill.isBusy, syncAge: persists.age(now: now))
+        copyBudget.spend(bytes, in: self)
     }
 
     /// Whether the disk has room for old entries and runs, beside that for new payments.

@@ -21,8 +21,8 @@ package enum CheckpointError: Error, Hashable, Sendable, CustomStringConvertible
                 + "program version that wrote it"
         case .foreign: "the checkpoint belongs to another cluster or shard"
         case .otherRetention(let kept, let configured):
-            "the cluster keeps \(kept) closed days, and topology.yaml says \(configured). This number never changes:"
-                + " write 'retainedDays: \(kept)' into topology.yaml"
+            "the checkpoint keeps \(kept) closed days, and the file 'map' says \(configured). This number never "
+                + "changes: delete that file, and a peer sends the right one"
         case .indexIncomplete: "the memtables of the checkpoint do not fit its state: use an older one or a snapshot"
         }
     }

@@ -1,0 +1,144 @@
+import ClearingModel
+import Engine
+import Growth
+import LogStore
+import TestKit
+import Testing
+import Wire
+
+@Suite("A node on an empty disk")
+struct NewcomerTests {
+    /// Makes so many steps of `cluster init`.
+    private func found(_ cluster: EngineCluster, number: UInt64, steps: Int = 20) throws -> Founding.Step {
+        var founding = Founding(cluster.topology, number: number)
+        for _ in 0..<steps {
+            guard case .send(let request) = founding.step else { break }
+            let client = TestClient([.operator("test")])
+            cluster.connect(client, to: request.node)
+            var writer = WireWriter()
+            request.encode(request: 1, into: &writer)
+            cluster.send(writer.bytes, from: client)
+            cluster.settle()
+            founding.heard(try #require(client.reply(to: 1), "\(client.refusals)"))
+        }
+        return founding.step
+    }
+
+    @Test("founds nothing by itself, and cluster init goes on after a power cut", arguments: [0, 4, 6, 7])
+    func founding(steps: Int) throws {
+        let cluster = EngineCluster(.sample(shards: 1), isFounded: false)
+        #expect(try found(cluster, number: 5, steps: steps) != .done)
+        for machine in cluster.machines {
+            cluster.kill(machine.node, power: true)
+            cluster.start(machine.node)
+        }
+        cluster.run(milliseconds: 1_000)
+        // A node that has started proves to its peers that all were prepared.
+        #expect(cluster.running.count == (steps == 7 ? 3 : 0))
+        if steps < 7 { #expect(try found(cluster, number: 6) == .done) }
+        let scenario = try Scenario(cluster)
+        #expect(try scenario.pay(1...1)[0].1.outcome == .accepted)
+        #expect(cluster.machines.allSatisfy { $0.disk.map?.founding == (steps == 0 ? 6 : 5) })
+        for node in UInt32(1)...2 { scenario.restart(scenario.machine(node), wiped: true) }
+        #expect("\(try found(cluster, number: 7))".contains("the cluster exists"))
+        #expect(scenario.machine(1).disk.names.isEmpty)
+    }
+
+    @Test("returns by itself, each time with the next incarnation")
+    func wiped() throws {
+        let scenario = try Scenario(shards: 2)
+        let decided = try scenario.pay(1...20)
+        for (node, incarnation) in [(1, 2), (2, 2), (3, 2), (1, 3)] as [(UInt32, UInt32)] {
+            scenario.restart(scenario.machine(node), wiped: true)
+            try scenario.awaitVotes(of: scenario.machine(node))
+            try scenario.awaitRest()
+            #expect(scenario.machine(node).replica.incarnation == Incarnation(incarnation))
+        }
+        try scenario.expectKnown(decided, at: 1)
+    }
+
+    @Test("never shares an incarnation with an earlier try", arguments: [false, true])
+    func interrupted(hasIdentity: Bool) throws {
+        let scenario = try Scenario(shards: 1)
+        let machine = scenario.machine(3)
+        let last = hasIdentity ? FileName.mapTemporary : .identityTemporary
+        machine.stopsDisk = { if case .sync(last) = $0 { true } else { false } }
+        scenario.restart(machine, wiped: true)
+        try scenario.cluster.require(machine.holdsDisk)
+        (machine.holdsDisk, machine.stopsDisk) = (false, { _ in false })
+        scenario.restart(machine)
+        try scenario.awaitVotes(of: machine)
+        #expect(machine.replica.incarnation == Incarnation(hasIdentity ? 2 : 3))
+    }
+
+    @Test("is not admitted while one of its shards has no leader", arguments: [false, true])
+    func noLeader(diskReturns: Bool) throws {
+        let scenario = try Scenario(nodes: 6, shards: 1)
+        let (cluster, shard) = (scenario.cluster, ShardID(1))
+        let decided = try scenario.pay(1...5)
+        let nodes = cluster.firstMap.wanted(shard)
+        try #require(!nodes.contains(where: cluster.firstMap.wanted(.directory).contains))
+        let (empty, disk) = (cluster.machine(nodes[0]), cluster.machine(nodes[0]).disk)
+        cluster.kill(nodes[1])
+        scenario.restart(empty, wiped: true)
+        #expect(!cluster.reaches(empty.newcomer == nil, within: 3_000) && empty.disk.names.isEmpty)
+        if diskReturns {
+            cluster.kill(empty.node)
+            empty.disk = disk
+        }
+        cluster.start(diskReturns ? empty.node : nodes[1])
+        try scenario.awaitVotes(of: empty)
+        #expect(empty.replica.incarnation == Incarnation(diskReturns ? 1 : 2))
+        scenario.expectKnown(decided)
+    }
+
+    @Test("refills a cluster after an unsafe recovery")
+    func afterRecovery() throws {
+        let scenario = try Scenario(shards: 1)
+        let cluster = scenario.cluster
+        let decided = try scenario.pay(1...5)
+        for node in [NodeID(1), NodeID(2)] { cluster.kill(node) }
+        for node in UInt32(1)...2 { scenario.restart(scenario.machine(node), wiped: true) }
+        #expect(!cluster.reaches(cluster.running.count > 1, within: 3_000))
+        cluster.connect(scenario.operatorClient, to: NodeID(3))
+        var writer = WireWriter()
+        for shard in [ShardID.directory, ShardID(1)] {
+            OperateRequest(.recoverShard(shard)).encode(request: 1 + UInt64(shard.rawValue), into: &writer)
+        }
+        cluster.send(writer.bytes, from: scenario.operatorClient)
+        for node in UInt32(1)...2 { try scenario.awaitVotes(of: scenario.machine(node)) }
+        try scenario.expectKnown(decided, at: 1)
+    }
+
+    @Test("has replaced the old disk for good")
+    func oldDisk() throws {
+        let scenario = try Scenario(shards: 1)
+        let (cluster, machine, disk) = (scenario.cluster, scenario.machine(3), scenario.machine(3).disk)
+        scenario.restart(machine, wiped: true)
+        try scenario.awaitVotes(of: machine)
+        try scenario.awaitRest()
+        cluster.kill(machine.node)
+        machine.disk = disk
+        cluster.start(machine.node)
+        #expect(try scenario.pay(1...1)[0].1.outcome == .accepted)
+        cluster.run(milliseconds: 2_000)
+        #expect(machine.replica == ReplicaID(3) && !cluster.isVoter(machine.replica, of: ShardID(1)))
+        let reason = machine.engine?.notVoting(ShardID(1))?.why
+        #expect(reason == "another disk has replaced this one")
+    }
+
+    @Test("differs from one that has only lost its map, or only its identity")
+    func lostFiles() throws {
+        let scenario = try Scenario(shards: 1)
+        let machine = scenario.machine(3)
+        try scenario.perform(.deadAfter(seconds: 50))
+        machine.startsAsNewcomer = true
+        machine.disk.put(.map, [1, 2, 3])
+        scenario.restart(machine)
+        try scenario.awaitVotes(of: machine)
+        #expect(machine.replica == ReplicaID(3) && machine.disk.map?.number == 2)
+        machine.disk.delete(.identity)
+        scenario.restart(machine)
+        #expect(machine.fatal?.isConfiguration == true && machine.fatal?.text.contains("'identity'") == true)
+    }
+}
