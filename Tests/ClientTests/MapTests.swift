@@ -81,6 +81,23 @@ struct MapTests {
         #expect(connected(world) == [3, 4, 5] && world.core.mapNumber == 2 && world.cluster.mapRequests == 2)
     }
 
+    @Test("and takes a node's address from it only if its own fails")
+    func address() throws {
+        var world = small()
+        world.cluster.map.number += 1
+        world.cluster.map.topology.nodes[0].port = 9
+        world.step(10_100)
+        func port() -> UInt16 { world.core.node(of: ConnectionID(0)).port }
+        #expect(world.core.mapNumber == 2 && port() == 7_400 && world.core.topology.nodes[0].port == 7_400)
+        world.kill(0)
+        var ports: Set<UInt16> = []
+        for _ in 0..<100 {
+            world.step()
+            ports.insert(port())
+        }
+        #expect(ports == [7_400, 9])
+    }
+
     @Test("when a node's hello has a newer one")
     func hello() {
         var world = small(isLazy: true)

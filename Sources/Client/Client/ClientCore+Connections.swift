@@ -83,6 +83,7 @@ extension ClientCore {
         connections[index].phase = .idle
         connections[index].isSuspect = false
         connections[index].failures += 1
+        if !wasOpen { connections[index].usesMappedAddress.toggle() }
         connections[index].retryAt = now + backoff(connections[index].failures, atMost: configuration.reconnectMaximum)
         decoders[index] = FrameDecoder()
         outputs[index].bytes.removeAll(keepingCapacity: true)

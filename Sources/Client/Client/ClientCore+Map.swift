@@ -71,9 +71,13 @@ extension ClientCore {
 
     /// The next tick closes the connections to dropped nodes.
     private mutating func adopt(_ map: ClusterMap) {
-        (topology.nodes, topology.placements) = (map.topology.nodes, map.topology.placements)
+        topology.nodes = map.topology.nodes.map { topology.node($0.id) ?? $0 }
+        topology.placements = map.topology.placements
         (mapNumber, watch.tries) = (map.number, 0)
-        for node in topology.nodes { nodes[place(node.id)].site = node }
+        for (site, mapped) in zip(topology.nodes, map.topology.nodes) {
+            let node = place(site.id)
+            (nodes[node].site, nodes[node].mapped) = (site, mapped)
+        }
         for node in nodes.indices {
             nodes[node].isAbsent = topology.node(nodes[node].site.id) == nil
             guard nodes[node].isAbsent else { continue }

@@ -92,7 +92,9 @@ package struct ClientCore {
     /// The number of the certificate that this connection uses.
     package func identity(of connection: ConnectionID) -> Int { connections[Int(connection.rawValue)].identity }
     package func node(of connection: ConnectionID) -> TopologyNode {
-        nodes[connections[Int(connection.rawValue)].node].site
+        let connection = connections[Int(connection.rawValue)]
+        let node = nodes[connection.node]
+        return connection.usesMappedAddress ? node.mapped ?? node.site : node.site
     }
     /// Why nodes refuse this client's topology; `nil` = none does.
     package var topologyMismatch: Refusal? { nodes.compactMap(\.mismatch).first }

@@ -48,7 +48,10 @@ struct Route {
 
 /// What the client knows about one node, from all connections to it.
 struct NodeSigns {
+    /// With the address that the client knew first. It may differ from the map's on purpose, as behind NAT.
     var site: TopologyNode
+    /// As the map has it. A connection that fails tries both addresses in turn.
+    var mapped: TopologyNode?
     /// The client's map does not have the node, so the client does not connect to it.
     var isAbsent = true
     /// The node has not joined the cluster yet. It gets only the requests that name it.
@@ -88,6 +91,7 @@ struct Connection {
     var turnedAwayAt: Int?
     /// The connection is not opened again before this time.
     var retryAt = MonotonicTime(0)
+    var usesMappedAddress = false
     var isDirty = false
     /// The client received bytes that it cannot read, so the connection must be closed.
     var isBroken = false

@@ -21,12 +21,14 @@ struct ClusterCommand: ParsableCommand {
         ],
         groupedSubcommands: [
             CommandGroup(
+                name: "Growth", subcommands: [ClusterAddNode.self, ClusterDecommission.self, ClusterRebalance.self]),
+            CommandGroup(
                 name: "Fault",
                 subcommands: [
                     ClusterKill.self, ClusterPause.self, ClusterUnpause.self, ClusterPowerOff.self,
                     ClusterPartition.self, ClusterSlow.self, ClusterDisk.self, ClusterClock.self,
                     ClusterFaults.self, ClusterHeal.self,
-                ])
+                ]),
         ])
 }
 

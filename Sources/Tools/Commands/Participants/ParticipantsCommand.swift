@@ -84,7 +84,7 @@ struct ParticipantsImport: AsyncParsableCommand {
         contents.keepUnnamedValues(of: present)
         let errors = contents.errors(
             existing: participants, permissions: permissions, merchants: Set(merchants.map(\.id)),
-            profiles: profiles, in: try workspace.topology())
+            profiles: profiles, in: try await client.send(ClusterRequest()).map.fixed)
         guard errors.isEmpty else { throw DirectoryFile.ImportError(file: file, errors: errors) }
         Terminal.out(contents.differences(from: present).joined(separator: "\n"))
         if dryRun { return Terminal.note("nothing was imported, because of --dry-run") }

@@ -109,7 +109,7 @@ package struct GrowthProgress: Codable, Hashable, Sendable {
     /// Why something waits. Empty = nothing does.
     package var blockers: [String]
     /// How long the moves would take at the usual speed.
-    private var work: Double
+    private var usualSeconds: Double
 
     /// - Parameter first: the progress when the watch began, and the time since.
     package init(_ census: Census, since first: (progress: GrowthProgress, elapsed: Duration)? = nil) {
@@ -120,8 +120,9 @@ package struct GrowthProgress: Codable, Hashable, Sendable {
         movesLeft = moves.count
         bytesLeft = UInt64(left.reduce(0) { $0 + $1.bytes })
         blockers = Planner(census).blockers
-        work = Self.seconds(left)
-        let done = max(0, (first?.progress.work ?? work) - work)
+        let work = Self.seconds(left)
+        usualSeconds = work
+        let done = max(0, (first?.progress.usualSeconds ?? work) - work)
         share = work == 0 ? 1 : done / (done + work)
         // The speed so far counts for more, the more is done.
         let pace = first.map { ($0.elapsed / .seconds(1) + Self.secondsOfMove) / (done + Self.secondsOfMove) } ?? 1
@@ -134,12 +135,15 @@ package struct GrowthProgress: Codable, Hashable, Sendable {
             ?? 0
     }
 
-    /// One line.
-    package var text: String {
-        let moves = "\(movesLeft.counted("move")) left, \(bytesLeft.sizeText)"
-        guard let secondsLeft else { return "\(moves); \(blockers[0])" }
-        return movesLeft == 0 ? "finishing" : "\(moves), about \(secondsLeft.timeText)"
+    /// What is left to do.
+    var work: String {
+        guard movesLeft > 0 else { return blockers.isEmpty ? "finishing" : "waiting" }
+        return "\(movesLeft.counted("move")) left, \(bytesLeft.sizeText)"
+            + (secondsLeft.map { ", about \($0.timeText)" } ?? "")
     }
+
+    /// One line.
+    package var text: String { blockers.first.map { "\(work): \($0)" } ?? work }
 }
 
 extension Preview {

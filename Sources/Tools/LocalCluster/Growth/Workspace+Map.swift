@@ -8,12 +8,14 @@ extension Workspace {
         try update { state throws(LaunchError) in
             guard map.number > state.mapNumber, map.topology.cluster.description == state.cluster else { return }
             var topology = try topology()
-            (topology.nodes, topology.placements) = (map.topology.nodes, map.topology.placements)
+            // The user may have written other addresses: for NAT, or for the next start.
+            topology.nodes = map.topology.nodes.map { state.seeds == nil ? topology.node($0.id) ?? $0 : $0 }
+            topology.placements = map.topology.placements
             topology = topology.withUsedDistances
             try FileStore.replace(topologyFile, with: TopologyFile.text(topology))
             if FileStore.exists(targetFile) { try writeTargets(of: topology) }
             state.dropped = (state.dropped + state.nodes.map(\.nodeID)).filter { topology.node($0) == nil }
-            state.nodes = topology.nodes.map { node in
+            state.nodes = map.topology.nodes.map { node in
                 var entry = ClusterState.Node(node)
                 entry.lostIncarnation = state.node(node.id)?.lostIncarnation
                 return entry

@@ -1,7 +1,7 @@
 import Text
 
 extension ClusterStatus {
-    /// The health, the nodes, the shards, the banks and the gateways. They fit 80 columns.
+    /// The health, the nodes, the shards, their moves, the banks and the gateways. They fit 80 columns.
     ///
     /// - Parameter everyShard: whether each shard has a row. Otherwise one row names all shards in the same state, so
     ///   that the health does not scroll away.
@@ -13,7 +13,7 @@ extension ClusterStatus {
                 + [node.state.rawValue, ShardList(groups.filter { $0.leader == node.id }.map(\.id)).short]
         }
         let place = isElsewhere == true ? ["address"] : ["admin", "pid"]
-        var states = everyShard ? [] : shardStates
+        var states = (everyShard ? [] : shardStates) + (changes?.rows ?? [])
         if let banks { states.append(["banks", banks.text(in: workspace)]) }
         for gateway in gateways ?? [] {
             let stopped = "stopped: suanpan cluster restart gateways\(workspace.flag)"

@@ -60,7 +60,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         /// The leader's applied index. Without a leader, the highest applied index that a replica reports.
         package var applied: UInt64
         /// The nodes with a replica, according to the leader. Without a leader, according to the topology: the
-        /// preferred leader first.
+        /// preferred leader first. While a replica moves, the old one counts until the new one votes.
         package var replicas: [UInt32]
         /// The version of the directory that the leader of this group has applied.
         package var directoryVersion: UInt64
@@ -133,6 +133,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     package var settledWindow: UInt32?
     /// True if the nodes run on other machines; otherwise `nil`.
     package var isElsewhere: Bool?
+    /// `nil` = no replica moves, and no node leaves or is dead. Or the directory has no leader.
+    package var changes: Changes?
 
     /// - Parameters:
     ///   - supervision: `nil` = no process runs.
@@ -142,6 +144,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         replies: Nodes.Replies<NodeStatus>
     ) -> ClusterStatus {
         let (reports, isElsewhere) = (replies.reports, supervision?.isElsewhere ?? state.isElsewhere(topology))
+        let groups = topology.placements.map { group($0, reports: reports) }
         var nodes = topology.nodes.map { node -> Node in
             let process = supervision?[node.id].flatMap { $0.isRunning ? $0 : nil }
             let report = try? replies[node.id]?.get()
@@ -158,18 +161,21 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 } else {
                     isElsewhere ? error?.state ?? .stopped : .stopped
                 }
-            let lacking = (report?.shards ?? []).filter { $0.missingRunRecords != nil }.map(\.id)
+            // A shard does not rely on a replica that is arriving, or that it has removed.
+            let own = (report?.shards ?? []).filter { shard in
+                let group = groups.first { $0.id == shard.id }
+                return group?.leader == nil || group?.replicas.contains(node.id.rawValue) == true
+                    || group?.replicas.count ?? 0 < topology.placements[0].nodes.count
+            }
+            let lacking = own.filter { $0.missingRunRecords != nil }.map(\.id)
             return Node(
                 id: node.id.rawValue, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
                 address: "\(node.address):\(node.port)", admin: "http://127.0.0.1:\(node.adminPort)",
-                notVoting: report?.shards.compactMap { shard in
-                    shard.notVoting.map { NotVoting(shard: shard.id, reason: $0) }
-                } ?? [],
+                notVoting: own.compactMap { shard in shard.notVoting.map { NotVoting(shard: shard.id, reason: $0) } },
                 accepted: report?.accepted, lag: nil, freeBytes: report?.freeBytes, disk: nil, faults: report?.faults,
                 speed: report?.speed, lacksRuns: lacking.isEmpty ? nil : lacking,
                 why: error?.state == nodeState && nodeState != .stopped && error != .timeout ? error?.description : nil)
         }
-        let groups = topology.placements.map { group($0, reports: reports) }
         let lags = lags(groups, reports: reports)
         for index in nodes.indices { nodes[index].lag = lags[nodes[index].id] }
         var status = ClusterStatus(nodes: nodes, shards: Array(groups.dropFirst()), directory: groups[0])
@@ -227,11 +233,14 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         // A leader that was paused still believes that it leads. So only a leader in the highest term counts.
         let leader = views.filter { $0.shard.isLeader }.max { $0.shard.term < $1.shard.term }
         let term = views.map(\.shard.term).max() ?? 0
+        let members = leader?.shard.replicas
+        let voters = members?.filter { $0.part == "voter" } ?? []
+        let replicas = voters.count >= placement.nodes.count ? voters : members
         return Group(
             id: placement.shard.rawValue, leader: leader.flatMap { $0.shard.term == term ? $0.node : nil }, term: term,
             commit: leader?.shard.commit ?? views.map(\.shard.commit).max() ?? 0,
             applied: leader?.shard.applied ?? views.map(\.shard.applied).max() ?? 0,
-            replicas: leader?.shard.replicas.map(\.node) ?? placement.nodes.map(\.rawValue),
+            replicas: replicas?.map(\.node) ?? placement.nodes.map(\.rawValue),
             directoryVersion: leader?.shard.directoryVersion ?? views.map(\.shard.directoryVersion).max() ?? 0,
             openDays: leader?.shard.openDays, failoverMs: leader?.shard.failoverMs)
     }
@@ -241,16 +250,18 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     /// node's previous process.
     private static func lags(_ groups: [Group], reports: [NodeStatus]) -> [UInt32: UInt64] {
         var leaders: [UInt16: UInt32] = [:]
-        for group in groups { leaders[group.id] = group.leader }
+        var members: [UInt16: [UInt32]] = [:]
+        for group in groups { (leaders[group.id], members[group.id]) = (group.leader, group.replicas) }
         var lags: [UInt32: UInt64] = [:]
         var unknown: Set<UInt32> = []
         for report in reports {
-            if report.shards.contains(where: { $0.leader == nil && leaders[$0.id] != nil }) {
+            let own = report.shards.filter { members[$0.id]?.contains(report.node) == true }
+            if own.contains(where: { $0.leader == nil && leaders[$0.id] != nil }) {
                 unknown.insert(report.node)
             }
             for shard in report.shards where leaders[shard.id] == report.node {
                 let last = shard.replicas.map(\.match).max() ?? 0
-                for replica in shard.replicas {
+                for replica in shard.replicas where members[shard.id]?.contains(replica.node) == true {
                     if replica.match == 0 { unknown.insert(replica.node) }
                     lags[replica.node] = max(lags[replica.node] ?? 0, last - replica.match)
                 }

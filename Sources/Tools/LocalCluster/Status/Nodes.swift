@@ -57,6 +57,11 @@ package struct Nodes: Sendable {
         }
     }
 
+    /// What a node knows about the moves; `nil` = it does not reply.
+    func census(of node: NodeID) async -> Census? {
+        try? await key(of: node).send(CensusRequest(), within: Self.statusTimeout)
+    }
+
     private func key(of id: NodeID) throws(NodeError) -> NodeConnection.Key {
         guard let node = topology.node(id) else { throw .unreachable("the map has no node \(id)") }
         return .init(
@@ -88,7 +93,7 @@ package struct Nodes: Sendable {
         Self.maps.withLock { $0[workspace] = newer }
         let new = newer.topology.nodes.filter { !topology.nodes.contains($0) }.map(\.id)
         (map, topology) = (newer, newer.topology)
-        if state.seeds != nil { try? workspace.keep(topology) }
+        try? workspace.follow(newer)
         replies.merge(await statuses(of: new, supervision)) { $1 }
         return replies.filter { topology.node($0.key) != nil }
     }

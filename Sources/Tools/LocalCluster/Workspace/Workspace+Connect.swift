@@ -41,26 +41,19 @@ extension Workspace {
             throw LaunchError.configuration(
                 "\(root) has 'certificates' or 'topology.yaml' of its own: name another --dir")
         }
-        let topology = try await source.map(of: cluster, from: seeds).topology
+        let map = try await source.map(of: cluster, from: seeds)
+        let topology = map.topology.withUsedDistances
         unlink(certificates.directory)
         guard symlink(source.directory, certificates.directory) == 0 else {
             throw LaunchError.file(path: certificates.directory, action: "make the link", code: errno)
         }
-        var state = ClusterState(cluster: cluster.description, nodes: [], allowFaults: false, participants: 0)
-        state.seeds = seeds
+        var state = ClusterState(
+            cluster: cluster.description, nodes: topology.nodes.map { .init($0) }, allowFaults: false, participants: 0)
+        (state.seeds, state.mapNumber) = (seeds, map.number)
         try FileStore.replace(stateFile, with: JSON.text(state), mode: 0o600)
-        try keep(topology)
+        try FileStore.replace(topologyFile, with: TopologyFile.text(topology))
         KnownClusters.add(self, cluster)
         return topology
-    }
-
-    /// Keeps the nodes of a cluster elsewhere for later commands. The seeds may leave the cluster too.
-    func keep(_ topology: ClusterTopology) throws(LaunchError) {
-        try update { state throws(LaunchError) in
-            let text = TopologyFile.text(topology)
-            if FileStore.read(topologyFile) != text { try FileStore.replace(topologyFile, with: text) }
-            state.nodes = topology.nodes.map { ClusterState.Node($0) }
-        }
     }
 }
 
