@@ -191,7 +191,7 @@ def change_nodes(browser, button, choice, effect, words):
 def test_nodes(browser):
     change_nodes(browser, "Add a node", 1, "node 7 starts", "Add a node in")
     see(browser, '#map [data-target="7"]')
-    see(browser, "#events", "node 7 receives", 30)
+    see(browser, "#events", "node 7 has a new replica", 30)
     change_nodes(browser, "Decommission a node", 7, "from node 7", "Decommission node 7")
     see(browser, "#events", "node 7 has left", 60)
     assert not find(browser, '#map [data-target="7"]') and len(nodes()) == 6, "node 7 is still there"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks the files that `suanpan cluster generate` writes for Prometheus and Grafana. First promtool reads them, and
 # tries every alert with the series of monitoring-test.yml. Then a Prometheus watches a healthy cluster, and no alert
-# may fire. Then this cluster and two others break, and the alerts must notice it. All of it takes about 2 minutes on
+# may fire. Then this cluster and three others break, and the alerts must notice it. All of it takes about 2.5 minutes on
 # two cores.
 #
 # LedgerImbalance, ReplicaStateMismatch, IdDecidedTwice and EventLoopStall are tried only with the series: on a real
@@ -146,6 +146,23 @@ await_alerts ProviderDown
 await_alerts NoLeader NodeDown GatewayCheckFailing GatewayBehind
 "$suanpan" cluster down >/dev/null
 await_alerts GatewayDown
+
+# Each node has every shard. Node 3 misses the next maps, the rebalance waits for it, and then it counts as dead.
+begin --nodes 3 --shards 1
+await "the first map" finds "count(suanpan_map_number) == 3"
+"$suanpan" cluster partition 3 >/dev/null
+await "the loss of node 3" eval '"$suanpan" cluster rebalance --dry-run 2>&1 | grep "waits for node 3" >/dev/null'
+"$suanpan" cluster rebalance >"$work/rebalance.log" 2>&1 &
+started+=($!)
+await_alerts MoveStuck MapStale
+"$suanpan" cluster rebalance --dead-after 1s >/dev/null
+await_alerts NodeIrreplaceable
+# A new node takes its place. Prometheus follows, and no alert stays.
+"$suanpan" cluster kill 3 >/dev/null
+"$suanpan" cluster add-node --city "$(query "up{node='3'}" | grep -oP 'city="\K[^"]+')" >/dev/null
+"$suanpan" cluster decommission 3 >/dev/null
+await "the replicas of node 4" finds "suanpan_replicas_held{node='4'} == 2"
+await "no alert after the move" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillingUp|Slow)|SuanpanFaultActive'})"
 
 # Node 1 has the directory and shard 2, and node 2 has shard 1. No bank responds.
 begin --nodes 2 --shards 2 --replicas 1

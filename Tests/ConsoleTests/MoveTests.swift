@@ -21,8 +21,8 @@ struct MoveTests {
         }
 
         mutating func poll() {
+            snapshot.status.changes = ClusterStatus.Changes(census)
             state.update(snapshot)
-            state.update(census)
         }
 
         mutating func add(_ id: UInt32, accepted: UInt64 = 0) {
@@ -62,17 +62,18 @@ struct MoveTests {
 
     @Test func aMoveIsShownEverywhere() throws {
         var watch = try Watch()
-        #expect(watch.state["moves"].hasSuffix("no replica is moving (map 1)"))
+        #expect(watch.state["moves"].hasSuffix("No replica is moving."))
         watch.beginMove()
         #expect(watch.state["moves"].contains("decommissioning node 3; 3 moves left"))
-        #expect(watch.state["moves"].hasSuffix("1 node 3 node 4 25% 8.0 MiB"))
+        #expect(watch.state["moves"].hasSuffix("1 node 3 node 4 25%"))
         #expect(watch.html("shards").contains("title='node 4 learner, 25% copied'"))
         #expect(watch.html("map").contains("node 3 in Beijing-A: leaving"))
         #expect(watch.html("map").contains("node 4 in Beijing-A: receiving"))
-        for event in ["node 4 is added in Beijing-A", "node 3 is being decommissioned", "node 4 receives shard 1"] {
-            #expect(watch.state["events"].contains(event))
-        }
+        #expect(watch.state["events"].hasSuffix("node 4 is added in Beijing-A"))
         for section in ["moves", "shards", "map"] { #expect(PageTags(watch.html(section)).problems == []) }
+        watch.snapshot.status.shards[0].replicas = [1, 2, 4]
+        watch.poll()
+        #expect(watch.state["events"].contains("node 4 has a new replica of shard 1"))
     }
 
     @Test func whyMovesWait() throws {
@@ -104,12 +105,11 @@ struct MoveTests {
         #expect(try !watch.offered().contains(first[0]))
     }
 
-    @Test func withoutTheDirectoryNoOldMoveIsShown() throws {
+    @Test func withoutTheDirectoryNothingIsOffered() throws {
         var watch = try Watch()
-        watch.beginMove()
-        watch.state.failCensus("no leader in the directory")
-        #expect(watch.state["moves"] == "no leader in the directory")
-        #expect(!watch.html("map").contains("receiving"))
+        watch.snapshot.status.directory.leader = nil
+        watch.poll()
+        #expect(try watch.offered().isEmpty && watch.state["moves"].hasPrefix("The directory has no leader"))
     }
 
     @Test func aDroppedNodeLeavesNothingBehind() throws {
@@ -117,7 +117,7 @@ struct MoveTests {
         watch.snapshot.status.nodes[1].accepted = 1_000
         watch.state = ConsoleState()
         watch.poll()
-        // The groups and the census still name it.
+        // The groups still name it.
         watch.snapshot.status.nodes.remove(at: 1)
         watch.poll()
         #expect(watch.state["events"].hasSuffix(" node 2 has left the cluster"))
@@ -129,4 +129,36 @@ struct MoveTests {
         #expect(watch.state["health"].hasPrefix("Throughput, accepted TPS 0 "))
         #expect(watch.state["events"].contains("node 2 is added"))
     }
+}
+
+extension Census {
+    /// That of a `ScriptedCluster`. Each shard has 100 entries and 8 MiB.
+    fileprivate static var scripted: Census {
+        let ids: [UInt32] = [1, 2, 3]
+        let placements = (0...2).map { Placement(shard: ShardID($0), nodes: ids.map { NodeID($0) }) }
+        let topology = ClusterTopology(
+            cluster: ClusterID(high: 1, low: 1), nodes: ids.map(TopologyNode.scripted), placements: placements,
+            slots: SlotMap(shardCount: 2), calendar: ClearingCalendar())
+        let reports = ids.map { id in
+            let replicas = placements.map { placement in
+                var replica = ReplicaReport(shard: placement.shard)
+                (replica.applied, replica.diskBytes) = (LogIndex(100), 8 << 20)
+                if id == 1 { (replica.leadsIn, replica.voters) = (Term(1), ids.map(ReplicaID.scripted)) }
+                return replica
+            }
+            return NodeReport(replica: .scripted(id), mapNumber: 1, replicas: replicas)
+        }
+        return Census(map: ClusterMap(topology, founding: 1), reports: reports)
+    }
+}
+
+extension TopologyNode {
+    fileprivate static func scripted(_ id: UInt32) -> TopologyNode {
+        TopologyNode(
+            id: NodeID(id), city: "Beijing", dataCentre: "Beijing-A", address: "10.0.0.\(id)", port: 1, adminPort: 2)
+    }
+}
+
+extension ReplicaID {
+    fileprivate static func scripted(_ id: UInt32) -> ReplicaID { ReplicaID(node: NodeID(id), incarnation: .first) }
 }

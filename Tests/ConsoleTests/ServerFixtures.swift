@@ -95,8 +95,6 @@ final class ScriptedCluster: ConsoleSource {
 
     func clearing() throws -> ClearingSnapshot { try call("clearing") { _ in ClearingSnapshot() } }
 
-    func census() throws -> Census { try call("census") { _ in .scripted } }
-
     func meters() throws -> [UInt32: NodeMeters] { try call("meters") { _ in [:] } }
 
     func follow(withRecent: Bool, _ receive: @Sendable ([FeedLine]) async -> Bool) async throws {
@@ -149,38 +147,6 @@ final class ScriptedCluster: ConsoleSource {
     func preview(_ change: NodeChange) throws -> [String] { try call("preview") { _ in ["\(change) moves shard 1"] } }
 
     func begin(_ change: NodeChange) throws { try call("command") { $0.changes.append(change) } }
-}
-
-extension Census {
-    /// That of a `ScriptedCluster`. Each shard has 100 entries and 8 MiB.
-    static var scripted: Census {
-        let ids: [UInt32] = [1, 2, 3]
-        let placements = (0...2).map { Placement(shard: ShardID($0), nodes: ids.map { NodeID($0) }) }
-        let topology = ClusterTopology(
-            cluster: ClusterID(high: 1, low: 1), nodes: ids.map(TopologyNode.scripted), placements: placements,
-            slots: SlotMap(shardCount: 2), calendar: ClearingCalendar())
-        let reports = ids.map { id in
-            let replicas = placements.map { placement in
-                var replica = ReplicaReport(shard: placement.shard)
-                (replica.applied, replica.diskBytes) = (LogIndex(100), 8 << 20)
-                if id == 1 { (replica.leadsIn, replica.voters) = (Term(1), ids.map(ReplicaID.scripted)) }
-                return replica
-            }
-            return NodeReport(replica: .scripted(id), mapNumber: 1, replicas: replicas)
-        }
-        return Census(map: ClusterMap(topology, founding: 1), reports: reports)
-    }
-}
-
-extension TopologyNode {
-    static func scripted(_ id: UInt32) -> TopologyNode {
-        TopologyNode(
-            id: NodeID(id), city: "Beijing", dataCentre: "Beijing-A", address: "10.0.0.\(id)", port: 1, adminPort: 2)
-    }
-}
-
-extension ReplicaID {
-    static func scripted(_ id: UInt32) -> ReplicaID { ReplicaID(node: NodeID(id), incarnation: .first) }
 }
 
 extension FeedLine {

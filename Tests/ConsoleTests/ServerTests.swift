@@ -54,7 +54,7 @@ struct ServerTests {
         #expect(console.fetch("POST /nodes", body: #"{"decommission": 3}"#).hasPrefix("HTTP/1.1 400"))
         #expect(console.fetch("POST /nodes", body: body).hasPrefix("HTTP/1.1 200"))
         #expect(console.cluster.wait { $0.changes == [.decommission(node: 3)] })
-        #expect(console.watch().receive(until: "no replica is moving").contains("Decommission a node"))
+        #expect(console.watch().receive(until: "No replica is moving").contains("Decommission a node"))
         console.cluster.change { $0.problem = "too few nodes" }
         #expect(console.fetch("POST /nodes/plan", body: body).hasSuffix(#"{"error":"too few nodes"}"#))
     }

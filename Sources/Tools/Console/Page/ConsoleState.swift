@@ -1,7 +1,6 @@
 import ClearingModel
 import LocalCluster
 import Reports
-import Wire
 import Workload
 
 /// What the console has seen, and the parts of the page that show it.
@@ -21,15 +20,12 @@ package struct ConsoleState: Sendable {
     private var clearing: ClearingSnapshot?
     /// Why the last poll of the settlement windows failed; `nil` = it did not.
     private var clearingError: String?
-    private var moves: MovePanel?
-    /// Why the last poll of the census failed; `nil` = it did not.
-    private var censusError: String?
 
     package init() {}
 
     package mutating func update(_ snapshot: ClusterSnapshot) {
         if let last = self.snapshot, snapshot.time > last.time + Self.longestGap {
-            (self.snapshot, history, clearing, moves) = (nil, ConsoleHistory(), nil, nil)
+            (self.snapshot, history, clearing) = (nil, ConsoleHistory(), nil)
         }
         events.compare(snapshot, with: self.snapshot)
         self.snapshot = snapshot
@@ -53,22 +49,12 @@ package struct ConsoleState: Sendable {
         }
     }
 
-    package mutating func update(_ census: Census) {
-        if let before = moves?.census { events.compare(census, with: before) }
-        (moves, censusError) = (MovePanel(census), nil)
-    }
-
-    /// The page says why, and shows neither old moves nor buttons.
-    package mutating func failCensus(_ error: String) { censusError = error }
-
     /// The console could not poll the cluster. What it saw before stays on the page, in grey.
     package mutating func fail(_ error: String) { self.error = error }
 
     /// The content of each part of the page. The names are the ids of its elements.
     package func sections(isReadOnly: Bool) -> [(name: String, markup: Markup)] {
         let names = clearing?.names ?? [:]
-        let moves = censusError == nil ? moves : nil
-        let noMoves: Markup = "<p class='soft'>\(censusError ?? "Querying the directory…")</p>\n"
         return [
             (name: "health", markup: top),
             (name: "controls", markup: isReadOnly ? "" : LoadButtons(running: load).markup),
@@ -77,10 +63,10 @@ package struct ConsoleState: Sendable {
             (name: "rejections", markup: draw { _ in traffic.rejections }),
             (name: "banks", markup: draw { _ in sample.banks(names, isReadOnly: isReadOnly) }),
             (name: "events", markup: events.markup),
-            (name: "map", markup: draw { MapDrawing($0, moves: moves, isReadOnly: isReadOnly).markup }),
+            (name: "map", markup: draw { MapDrawing($0, isReadOnly: isReadOnly).markup }),
             (name: "nodes", markup: draw { traffic.nodes($0.status) }),
-            (name: "moves", markup: draw { moves?.markup($0, isReadOnly: isReadOnly) ?? noMoves }),
-            (name: "shards", markup: draw { ShardTable(status: $0.status, moves: moves?.moves ?? []).markup }),
+            (name: "moves", markup: draw { MovePanel(status: $0.status, isReadOnly: isReadOnly).markup }),
+            (name: "shards", markup: draw { ShardTable(status: $0.status).markup }),
             (name: "charts", markup: draw { _ in history.markup }),
             (name: "clearing", markup: windows),
         ]

@@ -3,7 +3,6 @@ import LocalCluster
 import Reports
 import SuanpanClient
 import Text
-import Wire
 
 /// The latest events. The console finds most of them by comparing a poll with the one before it.
 struct EventList: Sendable {
@@ -45,6 +44,12 @@ struct EventList: Sendable {
             states[node.id] = node.state
             add(node.state == .running ? .good : .bad, "node \(node.id) is \(node.state.rawValue)")
         }
+        // Only a leader knows the members of its shard.
+        let moved = zip(before.status.groups, now.status.groups).filter { $0.leader != nil && $1.leader != nil }
+        for id in now.status.nodes.map(\.id) {
+            let got = moved.filter { !$0.replicas.contains(id) && $1.replicas.contains(id) }.map(\.1)
+            if !got.isEmpty { add(.soft, "node \(id) has a new replica of \(got.named)") }
+        }
         // A node that has missed a poll may still lead.
         let silent = now.status.nodes.filter { $0.state == .unresponsive }.map(\.id)
         let lost = zip(before.status.groups, now.status.groups).filter { old, group in
@@ -56,18 +61,6 @@ struct EventList: Sendable {
             let time = won.compactMap(\.failoverMs).max().map { ", after \(Readable.milliseconds($0))" }
             if !won.isEmpty { add(.good, "node \(node.id) is elected to lead \(won.named)\(time ?? "")") }
         }
-    }
-
-    mutating func compare(_ now: Census, with before: Census) {
-        let (map, old) = (now.map, before.map)
-        for node in now.dead where !before.dead.contains(node) { add(.bad, "node \(node) counts as dead") }
-        for node in map.leaving where !old.leaving.contains(node) { add(.soft, "node \(node) is being decommissioned") }
-        if map.wantsRebalance, !old.wantsRebalance { add(.soft, "rebalance started") }
-        for node in map.topology.nodes.map(\.id) {
-            let arriving = map.shards(of: node).filter { !old.wanted($0).contains(node) }
-            if !arriving.isEmpty { add(.soft, "node \(node) receives \(arriving.named)") }
-        }
-        if old.wantsRebalance, !map.wantsRebalance { add(.good, "rebalance ended") }
     }
 
     mutating func compare(_ now: ClearingSnapshot, with before: ClearingSnapshot?) {

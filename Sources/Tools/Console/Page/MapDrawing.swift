@@ -1,4 +1,3 @@
-import ClearingModel
 import LocalCluster
 import Reports
 import Text
@@ -21,10 +20,8 @@ struct MapDrawing {
     /// By leader; 0 = no leader.
     private let groups: [UInt32: [ClusterStatus.Group]]
     private let hasSquares: Bool
-    private let moves: MovePanel?
 
-    init(_ snapshot: ClusterSnapshot, moves: MovePanel?, isReadOnly: Bool) {
-        self.moves = moves
+    init(_ snapshot: ClusterSnapshot, isReadOnly: Bool) {
         self.snapshot = snapshot
         self.isReadOnly = isReadOnly
         cut = snapshot.faults.partitionedLinks
@@ -84,8 +81,7 @@ struct MapDrawing {
     // MARK: - Nodes
 
     private func circle(of node: ClusterStatus.Node, at position: MapLayout.Point) -> Markup {
-        let change = moves?.change(of: NodeID(node.id))
-        let problem = problem(of: node, isChanging: change != nil)
+        let (problem, change) = (problem(of: node), change(of: node))
         let led = groups[node.id] ?? []
         let task = led.isEmpty ? "leads no shard" : "leads \(led.named)"
         let name = "node \(node.id)"
@@ -132,20 +128,23 @@ struct MapDrawing {
         return "<text class='problem' y='\(MapLayout.radius + 17 + room)'>\(problem)</text>"
     }
 
+    /// What is planned for a node, in one word; `nil` = nothing.
+    private func change(of node: ClusterStatus.Node) -> String? {
+        guard let changes = snapshot.status.changes else { return nil }
+        if changes.leaving.contains(node.id) { return "leaving" }
+        return changes.moves.contains { $0.to == node.id } ? "receiving" : nil
+    }
+
     /// What is wrong with a node, in a few words; `nil` = nothing.
-    private func problem(of node: ClusterStatus.Node, isChanging: Bool) -> String? {
-        guard node.state == .running else {
-            return moves?.census.dead.contains(NodeID(node.id)) == true ? "dead" : node.state.rawValue
-        }
+    private func problem(of node: ClusterStatus.Node) -> String? {
+        if snapshot.status.changes?.dead.contains(node.id) == true { return "dead" }
+        guard node.state == .running else { return node.state.rawValue }
         if isIsolated(node.id) { return "isolated" }
         let faults = snapshot.faults.faults(of: node.id)
         if faults.disk.stalls { return "stalled disk" }
         if !faults.disk.isClear { return "disk fault" }
         if faults.areClientsPartitioned { return "no clients" }
         if faults.clockMilliseconds != 0 { return "clock skew" }
-        // A learner does not vote, and is behind.
-        let arriving = (moves?.moves ?? []).filter { $0.move.to.rawValue == node.id }.map(\.move.shard.rawValue)
-        if isChanging, node.notVoting.allSatisfy({ arriving.contains($0.shard) }) { return nil }
         if !node.notVoting.isEmpty { return "\(node.notVoting.count) not voting" }
         if node.lacksRuns != nil { return "lacks runs" }
         return snapshot.status.isBehind(node) ? "catching up" : nil

@@ -1,5 +1,4 @@
 import ClearingModel
-import Growth
 import LocalCluster
 import Reports
 
@@ -10,7 +9,6 @@ struct ShardTable {
     private static let mostRows = 24
 
     let status: ClusterStatus
-    let moves: [MoveProgress]
 
     var markup: Markup {
         let (waiting, underReplicated) = (status.leaderless, status.underReplicated)
@@ -40,7 +38,7 @@ struct ShardTable {
 
     private func row(_ group: ClusterStatus.Group) -> Markup {
         let cells = status.nodes.map { node -> Markup in
-            guard group.replicas.contains(node.id) || move(of: group, to: node) != nil else { return "<td></td>" }
+            guard group.replicas.contains(node.id) || share(of: group, on: node) != nil else { return "<td></td>" }
             let (cssClass, words) = part(of: node, in: group)
             return "<td><i class='\(cssClass)' title='node \(Int(node.id)) \(words)'>\(cssClass)</i></td>"
         }
@@ -50,15 +48,16 @@ struct ShardTable {
         return "<tr data-key='\(name)'><th>\(name)</th>\(cells)\(failover)</tr>\n"
     }
 
-    private func move(of group: ClusterStatus.Group, to node: ClusterStatus.Node) -> MoveProgress? {
-        moves.first { $0.move.shard.rawValue == group.id && $0.move.to.rawValue == node.id }
+    /// How much a node has of a replica that moves to it; `nil` = there is no such move.
+    private func share(of group: ClusterStatus.Group, on node: ClusterStatus.Node) -> Double? {
+        status.changes?.moves.first { $0.shard == group.id && $0.to == node.id }?.share
     }
 
     /// A class of console.css, and the text for tooltips and screen readers.
     private func part(of node: ClusterStatus.Node, in group: ClusterStatus.Group) -> (String, String) {
         guard node.state == .running else { return ("down", node.state.rawValue) }
-        if let move = move(of: group, to: node), group.leader != node.id {
-            return ("learner", "learner, \(Int(100 * move.share))% copied")
+        if let share = share(of: group, on: node) {
+            return ("learner", "learner, \(Readable.whole(100 * share))% copied")
         }
         if let notVoting = node.notVoting.first(where: { $0.shard == group.id }) {
             return ("not-voting", "not voting, because \(notVoting.reason.why)")

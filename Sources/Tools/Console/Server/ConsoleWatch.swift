@@ -44,7 +44,6 @@ actor ConsoleWatch {
         await withDiscardingTaskGroup { tasks in
             tasks.addTask { await self.regularly { await self.pollClearing() } }
             tasks.addTask { await self.regularly { await self.pollTraffic() } }
-            tasks.addTask { await self.regularly(self.limits.pollInterval) { await self.pollMoves() } }
             tasks.addTask { await self.sample() }
             repeat {
                 polls.continuation.yield()
@@ -75,8 +74,8 @@ actor ConsoleWatch {
 
     // MARK: - Polling
 
-    private func regularly(_ interval: Duration? = nil, _ poll: @Sendable () async -> Void) async {
-        repeat { await poll() } while (try? await Task.sleep(for: interval ?? limits.clearingInterval)) != nil
+    private func regularly(_ poll: @Sendable () async -> Void) async {
+        repeat { await poll() } while (try? await Task.sleep(for: limits.clearingInterval)) != nil
     }
 
     private func poll() async {
@@ -97,16 +96,6 @@ actor ConsoleWatch {
             state.update(.success(clearing))
         } catch {
             if !Task.isCancelled { state.update(.failure(error)) }
-        }
-    }
-
-    /// Not a part of `poll`, which must not wait while the directory has no leader.
-    private func pollMoves() async {
-        do {
-            let census = try await source.census()
-            state.update(census)
-        } catch {
-            if !Task.isCancelled { state.failCensus("\(error)") }
         }
     }
 

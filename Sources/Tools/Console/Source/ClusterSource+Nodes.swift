@@ -1,18 +1,12 @@
 import ClearingModel
 import Growth
 import LocalCluster
-import SuanpanClient
 import Text
-import Wire
 
-/// Watches the moves of replicas, and changes the map.
+/// Changes the map.
 extension ClusterSource {
     /// More would not fit into the dialog.
     private static let mostMoves = 6
-
-    package func census() async throws -> Census {
-        try await workspace.query { try await query { try await $0.send(CensusRequest()) } }
-    }
 
     package nonisolated func preview(_ change: NodeChange) async throws -> [String] {
         let plan = try await MapEditor(workspace).plan(MapChange(change))

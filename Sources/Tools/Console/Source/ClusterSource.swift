@@ -8,7 +8,7 @@ import Workload
 ///
 /// ```
 /// snapshot, meters             an operator's requests to the nodes, and the supervisor's list of faults
-/// clearing, payment, outcomes  a regulator's client, which stays connected; also for the census
+/// clearing, payment, outcomes  a regulator's client, which stays connected
 /// follow                       a regulator's subscription
 /// pay, load                    the certificates of the simulated institutions
 /// inject, heal                 the supervisor

@@ -13,8 +13,6 @@ package protocol ConsoleSource: Sendable {
     func snapshot() async throws -> ClusterSnapshot
     /// The settlement windows, and the participants' liquidity and names.
     func clearing() async throws -> ClearingSnapshot
-    /// The map and the moves, as the directory's leader knows them.
-    func census() async throws -> Census
     /// The metrics of the nodes that respond, by their ids.
     func meters() async throws -> [UInt32: NodeMeters]
     /// Passes on new authorisation requests and outcomes, until `receive` returns `false`.
