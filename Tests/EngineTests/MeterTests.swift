@@ -44,7 +44,7 @@ struct MeterTests {
         #expect(scenario.edit(.decommission([NodeID(3)]))?.result == .done)
         // The learner stores nothing for now.
         let learner = cluster.machine(NodeID(4))
-        try cluster.require(learner.engine?.inspectedGroups.isEmpty == false)
+        try cluster.require(learner.engine?.inspectedGroups == 1)
         learner.holdsDisk = true
         cluster.run(milliseconds: 100)
         let shard = try #require(cluster.census?.moves.first).move.shard

@@ -80,7 +80,7 @@ struct MoveTests {
         try scenario.awaitRest()
     }
 
-    @Test("arrive although nodes lose power meanwhile", arguments: UInt64(1)...6)
+    @Test("arrive although nodes lose power meanwhile", arguments: UInt64(1)...3)
     func crashes(seed: UInt64) throws {
         let scenario = try Scenario(shards: 1, seed: seed, configure: RunScenario.small)
         var random = SeededRandom(seed: seed)

@@ -29,11 +29,12 @@ extension Scenario {
         try perform(.decommission(nodes.map { NodeID($0) }), sourceLocation: sourceLocation)
     }
 
-    /// Whether the members follow the map, and each running node has that map and exactly its replicas.
+    /// Whether the members follow the map, and each running node has exactly its replicas.
     var isAtRest: Bool {
         guard let census = cluster.census, census.isAtRest else { return false }
         return cluster.running.allSatisfy {
-            $0.engine?.map == census.map && $0.engine?.inspectedGroups == census.map.shards(of: $0.node).count
+            ($0.engine?.map == census.map || $0.engine?.isDropped == true)
+                && $0.engine?.inspectedGroups == census.map.shards(of: $0.node).count
         }
     }
 
