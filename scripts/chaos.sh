@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Injects faults into real clusters under load, and checks every payment: four fixed scenarios, and faults that
+# Injects faults into real clusters under load, and checks every payment: five fixed scenarios, and faults that
 # the current commit chooses. Takes three minutes on two cores.
 #
 # It fails if a payment is lost or duplicated, if a shard does not recover after a fault, or if a fault of the fixed
@@ -18,7 +18,7 @@ run() {
     .build/release/suanpan chaos run --out "$runs/$1" --unlimited "${@:2}"
 }
 
-for name in leader-killed-under-load asymmetric-partition city-power-loss-at-peak gateways-killed; do
+for name in leader-killed-under-load asymmetric-partition city-power-loss-at-peak gateways-killed city-moves; do
     code=0
     run "$name" "$name" --junit "$runs/$name.xml" || code=$?
     # 3 = the machine was too busy to measure times, or a fault was idle. Only an idle fault is a skipped test.

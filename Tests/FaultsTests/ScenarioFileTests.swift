@@ -108,6 +108,13 @@ struct ScenarioFileTests {
         #expect(try read("version: 1\nname: a\nload: {mix: clearing, for: 1s}\n").banks == .usual)
     }
 
+    @Test func aClusterWithSharesAndStoredPayments() throws {
+        let scenario = try read(
+            "version: 1\nname: a\ncluster: {cpus: 0.25}\nload: {mix: transfers, stored: 5000, for: 1s}\n")
+        #expect(scenario.cluster?.cpus == 0.25 && scenario.load.stored == 5_000)
+        #expect(try read(scenario.yaml) == scenario)
+    }
+
     @Test func theMainPathIsTheDefault() throws {
         let usual = try read("version: 1\nname: a\ncluster: {}\nfaults: []\n")
         #expect(usual.load.mix == "clearing" && usual.load.rate == 5_000 && usual.banks == .usual)
@@ -272,6 +279,8 @@ struct ScenarioFileTests {
         ("name: a\nload: {mix: ▸all}\nfaults: []", "mix is 'all'", "clearing"),
         ("name: a\nload: {mix: transfers}\nfaults: [{at: 5s, bank: ▸all}]", "no payment waits", "authorise: always"),
         ("name: a\nwindows: never\nfaults: [{at: 5s, centralBank: ▸down}]", "nobody settles", "windows: 1s"),
+        ("name: a\ncluster: {cpus: ▸0}\nfaults: []", "cpus is '0'", "0.25"),
+        ("name: a\ncluster: {}\nload: ▸{stored: 100}\nfaults: []", "without banks", "mix: transfers"),
         ("name: a\nwindows: ▸500ms\nfaults: []", "whole seconds", "1s"),
         ("name: a\nload: {steady: ▸0s}\nfaults: []", "steady is '0s'", "above zero"),
         ("name: a\nexpect: {▸kil: {outage: 1s}}\nfaults: []", "unknown key 'kil'", "'kill'"),

@@ -99,6 +99,10 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/bench/distant-20k.yaml"
     NEXT("scenarios/bench/failover.yaml")
 #embed "../../../cluster/scenarios/bench/failover.yaml"
+    NEXT("scenarios/bench/growth-capacity.yaml")
+#embed "../../../cluster/scenarios/bench/growth-capacity.yaml"
+    NEXT("scenarios/bench/growth.yaml")
+#embed "../../../cluster/scenarios/bench/growth.yaml"
     NEXT("scenarios/bench/lone.yaml")
 #embed "../../../cluster/scenarios/bench/lone.yaml"
     NEXT("scenarios/bench/long.yaml")
@@ -119,6 +123,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/central-bank-outage.yaml"
     NEXT("scenarios/city-grey-failure.yaml")
 #embed "../../../cluster/scenarios/city-grey-failure.yaml"
+    NEXT("scenarios/city-moves.yaml")
+#embed "../../../cluster/scenarios/city-moves.yaml"
     NEXT("scenarios/city-partitioned.yaml")
 #embed "../../../cluster/scenarios/city-partitioned.yaml"
     NEXT("scenarios/city-power-loss-at-peak.yaml")
@@ -127,6 +133,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/clients-partitioned.yaml"
     NEXT("scenarios/clock-ahead.yaml")
 #embed "../../../cluster/scenarios/clock-ahead.yaml"
+    NEXT("scenarios/decommission-while-a-node-dies.yaml")
+#embed "../../../cluster/scenarios/decommission-while-a-node-dies.yaml"
     NEXT("scenarios/demo/1-trial.yaml")
 #embed "../../../cluster/scenarios/demo/1-trial.yaml"
     NEXT("scenarios/demo/2-evening.yaml")
@@ -145,6 +153,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/flapping-link.yaml"
     NEXT("scenarios/gateways-killed.yaml")
 #embed "../../../cluster/scenarios/gateways-killed.yaml"
+    NEXT("scenarios/growth-at-peak.yaml")
+#embed "../../../cluster/scenarios/growth-at-peak.yaml"
     NEXT("scenarios/leader-faults.yaml")
 #embed "../../../cluster/scenarios/leader-faults.yaml"
     NEXT("scenarios/leader-killed-under-load.yaml")
@@ -165,6 +175,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/ring-partition.yaml"
     NEXT("scenarios/rolling-restart-under-load.yaml")
 #embed "../../../cluster/scenarios/rolling-restart-under-load.yaml"
+    NEXT("scenarios/three-disks-replaced.yaml")
+#embed "../../../cluster/scenarios/three-disks-replaced.yaml"
     NEXT("systemd/suanpan-gateway.service")
 #embed "../../../cluster/systemd/suanpan-gateway.service"
     NEXT("systemd/suanpan-node@.service")

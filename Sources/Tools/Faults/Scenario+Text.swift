@@ -10,6 +10,7 @@ extension Scenario {
             Node(line: [
                 .init("nodes", $0.nodes), .init("sites", $0.sites), .init("shards", $0.shards),
                 .init("replicas", $0.replicas), .init("latency", $0.latency.map { "\($0)ms" }),
+                .init("cpus", $0.cpus),
             ])
         }
         let readers = subscribers.map { Node(line: [.init($0.areReading ? "bureaus" : "unread", $0.count)]) }
@@ -49,7 +50,7 @@ extension Scenario.Load {
             .init("for", seconds?.timeText), .init("payments", payments), .init("credits", changed(\.credits)),
             .init("authorise", changed(\.authorise)), .init("batch", changed(\.batch)),
             .init("connections", connections), .init("inFlight", inFlight), .init("perConnection", perConnection),
-            .init("perShard", perShard), .init("seed", changed(\.seed)),
+            .init("perShard", perShard), .init("seed", changed(\.seed)), .init("stored", stored),
         ])
     }
 }

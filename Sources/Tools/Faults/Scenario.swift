@@ -14,6 +14,8 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var replicas = 3
         /// Simulated one-way latency between every two cities, in milliseconds.
         package var latency: UInt32?
+        /// The cores that each node may use; `nil` = as many as it needs.
+        package var cpus: Double?
         package init() {}
     }
 
@@ -28,6 +30,8 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var mix = "transfers"
         package var credits = "mix"
         package var authorise = "mix"
+        /// So many payments are made before the warm-up. After the last fault, a sample of them is sent again.
+        package var stored: Int?
         /// The time before the measurement.
         package var warmUp = 0.0
         /// How long the load runs before the first fault may begin. What is normal is measured in this time.
@@ -162,6 +166,9 @@ extension Scenario {
         }
         return plan
     }
+
+    /// Whether a step adds, decommissions or rebalances nodes.
+    package var changesNodes: Bool { steps.contains { $0.fault.kind.part == .map } }
 
     /// The cities of the nodes that its steps add, in the order of their numbers. These follow those of `cluster`.
     package var addedCities: [String] {

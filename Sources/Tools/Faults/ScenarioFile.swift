@@ -31,6 +31,10 @@ package enum ScenarioFile {
         let load = scenario.load
         if load.authorise == "always" || load.authorise == "mix" && load.mix == "clearing" { scenario.banks = .usual }
         if let value = top["banks"] { scenario.banks = try value.choice("banks") }
+        if let value = top["load"], load.stored != nil, scenario.cluster == nil || scenario.banks != nil {
+            throw value.error(
+                "'stored' needs a new cluster without banks", "add a 'cluster', and give the load 'mix: transfers'")
+        }
         // A cluster that exists has its own windows, and payments that the subscribers of a run cannot account for.
         if scenario.cluster != nil {
             (scenario.subscribers, scenario.windows) = (defaults.subscribers, defaults.windows)
@@ -71,7 +75,7 @@ package enum ScenarioFile {
     }
 
     private static func cluster(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Cluster {
-        let block = try value.block("'cluster'", keys: ["nodes", "sites", "shards", "replicas", "latency"])
+        let block = try value.block("'cluster'", keys: ["nodes", "sites", "shards", "replicas", "latency", "cpus"])
         var cluster = Scenario.Cluster()
         if let sites = block["sites"] {
             let text = try sites.text("sites")
@@ -91,6 +95,13 @@ package enum ScenarioFile {
             }
             cluster.latency = milliseconds
         }
+        if let cpus = block["cpus"] {
+            let text = try cpus.text("cpus")
+            guard let cores = Double(text), cores > 0, cores.isFinite else {
+                throw cpus.error("cpus is '\(text)'", "give the cores of each node, as in 0.25")
+            }
+            cluster.cpus = cores
+        }
         guard cluster.nodes >= cluster.grid.count else {
             throw value.error(
                 "\(cluster.nodes) nodes cannot fill \(cluster.grid.count) data centres",
@@ -108,7 +119,7 @@ package enum ScenarioFile {
     {
         let keys = [
             "rate", "from", "mix", "credits", "authorise", "warmUp", "steady", "for", "payments", "batch",
-            "connections", "inFlight", "perConnection", "perShard", "seed",
+            "connections", "inFlight", "perConnection", "perShard", "seed", "stored",
         ]
         let block = try value.block("'load'", keys: keys)
         func count(_ key: String, upTo most: Int = 1_000_000) throws(ConfigurationError) -> Int? {
@@ -125,6 +136,7 @@ package enum ScenarioFile {
         load.steady = try block["steady"]?.seconds("steady") ?? load.steady
         load.seconds = try block["for"]?.seconds("for")
         load.payments = try block["payments"]?.number("payments", in: 1...1_000_000_000_000)
+        load.stored = try count("stored", upTo: 10_000_000_000)
         load.batch = try count("batch", upTo: Limits.maximumRecords) ?? load.batch
         load.connections = try count("connections")
         load.inFlight = try count("inFlight")

@@ -7,7 +7,7 @@ package struct SiteGrid: Hashable, Sendable, CustomStringConvertible {
     package static let form = "give cities x data centres, as in 3x2; there are \(cityNames.count) cities"
 
     /// In this order.
-    private static let cityNames = [
+    package static let cityNames = [
         "Beijing", "Shanghai", "Shenzhen", "Guangzhou", "Chengdu", "Wuhan", "Hangzhou", "Nanjing",
     ]
 

@@ -63,6 +63,8 @@ package struct LoadConfiguration: Sendable {
     package var acceptances: AcceptanceLog?
     /// Called at the end of every interval: the payments that took longer than this are its `LoadInterval.slow`.
     package var slowMs: @Sendable () -> Double = { .infinity }
+    /// Called at the end of every interval: the name under which its latencies count in `LoadResult.sectionP99Ms`.
+    package var section: @Sendable () -> String? = { nil }
     /// Called a few times a second: how often a stop was requested. The first time ends the plan early.
     /// Once the plan is over, the next time ends the wait for the last replies. The result is valid in both cases.
     package var stops: @Sendable () -> Int = { 0 }

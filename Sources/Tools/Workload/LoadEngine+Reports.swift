@@ -17,7 +17,7 @@ extension LoadEngine {
         generator.day = configuration.day(at: Clocks.wall())
         var interval = statistics.interval(
             now, elapsed: (now - start).nanoseconds, inFlight: outstanding + lanes.waiting, isWarmUp: !isWarm,
-            slowMs: configuration.slowMs())
+            slowMs: configuration.slowMs(), section: configuration.section())
         var reasons = driver.core.blockers(now: now)
         // If shards decide nothing, or the load gets no notifications, the banks are not the reason.
         if reasons.isEmpty, areBanksSilent(now) {

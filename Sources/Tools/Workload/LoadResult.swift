@@ -25,6 +25,8 @@ package struct LoadResult: Codable, Hashable, Sendable {
     package var p999Ms = 0.0
     package var p9999Ms = 0.0
     package var maxMs = 0.0
+    /// By `LoadConfiguration.section`; `nil` = the load had no sections.
+    package var sectionP99Ms: [String: Double]?
     package var longestGapMs = 0.0
     /// The generator's own thread was the bottleneck, not the cluster.
     package var generatorLimited = false
@@ -55,7 +57,7 @@ package struct LoadResult: Codable, Hashable, Sendable {
         case offeredRate, sent, withAuthorisation, notSent, late, accepted, acceptedPerSecond, rejected, refused
         case unknown, p50Ms, p90Ms, p99Ms, p999Ms, p9999Ms, maxMs, longestGapMs, generatorLimited
         case cpuMicrosPerTransaction, payers, seconds, decidedInTime, acceptedInTime
-        case generatorBusy, interrupted, apart, errors, refusal
+        case generatorBusy, interrupted, apart, errors, refusal, sectionP99Ms
     }
 
     /// The payments with the same outcome.

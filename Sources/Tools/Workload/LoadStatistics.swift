@@ -37,6 +37,7 @@ struct LoadStatistics {
     private var unanswered: [TransactionID] = []
     private var total = LoadStatistics.histogram()
     private var current = LoadStatistics.histogram()
+    private var sections: [String: Histogram<UInt64>] = [:]
     private var apart: DebtorStatistics
     private var longestGap: UInt64 = 0
     /// For each shard, the number of payments without a reply, and since when the shard owes a decision. A refusal
@@ -78,6 +79,7 @@ struct LoadStatistics {
         unanswered = []
         total.reset()
         current.reset()
+        sections = [:]
         apart = DebtorStatistics(of: apart.debtor)
         from = elapsed
         intervalStart = now
@@ -153,7 +155,7 @@ struct LoadStatistics {
 
     /// Ends the current interval, and returns its figures.
     mutating func interval(
-        _ now: MonotonicTime, elapsed: UInt64, inFlight: Int, isWarmUp: Bool, slowMs: Double
+        _ now: MonotonicTime, elapsed: UInt64, inFlight: Int, isWarmUp: Bool, slowMs: Double, section: String? = nil
     ) -> LoadInterval {
         number += 1
         var interval = LoadInterval()
@@ -187,6 +189,7 @@ struct LoadStatistics {
         interval.slow = interval.maxMs > slowMs ? current.count(within: UInt64(limit)...Self.longestLatency) : 0
         interval.inFlight = inFlight
         total.add(current)
+        if let section { sections[section, default: Self.histogram()].add(current) }
         current.reset()
         return interval
     }
@@ -218,6 +221,7 @@ struct LoadStatistics {
         result.p999Ms = Self.milliseconds(total, 99.9)
         result.p9999Ms = Self.milliseconds(total, 99.99)
         result.maxMs = total.totalCount == 0 ? 0 : Double(total.max) / 1_000
+        if !sections.isEmpty { result.sectionP99Ms = sections.mapValues { Self.milliseconds($0, 99) } }
         // If a shard has decided nothing more, its gap lasts until now.
         let gaps = waitingSince.compactMap { $0 }.map { (now - $0).nanoseconds }
         result.longestGapMs = Double(max(longestGap, gaps.max() ?? 0)) / 1e6

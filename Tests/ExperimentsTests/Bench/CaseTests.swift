@@ -10,9 +10,24 @@ struct CaseTests {
 
     @Test func theStandardCasesComeFirst() {
         let names = Benchmark.cases.map(\.name)
-        #expect(Array(names.dropLast(2)) == Benchmark.standard && Set(names.suffix(2)) == ["long", "unread-80k"])
+        #expect(Array(names.dropLast(4)) == Benchmark.standard)
+        #expect(Set(names.suffix(4)) == ["growth", "growth-capacity", "long", "unread-80k"])
         #expect(Benchmark.cases.allSatisfy { $0.cluster?.nodes == 3 && !$0.about.isEmpty })
-        #expect(Benchmark.cases.filter { $0.cluster?.shards != 6 }.map(\.name) == ["distant-100k"])
+        #expect(
+            Benchmark.cases.filter { $0.cluster?.shards != 6 }.map(\.name).sorted() == [
+                "distant-100k", "growth", "growth-capacity",
+            ])
+    }
+
+    @Test func onlyAMaximumLoadWhoseNodesChangeIsMeasuredTwice() {
+        #expect(Benchmark.cases.filter(\.comparesCapacity).map(\.name) == ["growth-capacity"])
+    }
+
+    @Test func oneCaseWithSeveralNumbersOfShards() {
+        let usual = Self.named("single-80k")
+        #expect(usual.withShards([]) == [usual] && usual.withShards([2]).map(\.name) == ["single-80k"])
+        let all = usual.withShards([12, 96])
+        #expect(all.map(\.name) == ["single-80k-12", "single-80k-96"] && all.map(\.cluster?.shards) == [12, 96])
     }
 
     @Test("cases that are compared differ only in what their summaries say")

@@ -82,6 +82,9 @@ struct ForecastTests {
             utilisation  70% of capacity, 80% of memory and disk
             scaling      linear with machines, and with cores up to 2
 
+            To make this cluster (on other machines, with --topology):
+              suanpan cluster create --nodes 3 --sites 3x1 --shards 5 --replicas 3
+
             """
         #expect(Forecast(PlanSample.record(), PlanSample.requirements).text == expected)
     }
@@ -92,6 +95,40 @@ struct ForecastTests {
         var requirements = PlanSample.requirements
         ask(&requirements)
         return Forecast(PlanSample.record(change), requirements).summary
+    }
+
+    private static func running(shards: Int, peak: Double, survive: PlanRequirements.Survival? = nil)
+        -> Forecast.Summary
+    {
+        summary {
+            $0.cluster.shards = shards
+            $0.running = .init(flag: " --dir live", cities: ["Wuhan", "Wuhan", "Wuhan", "Xian", "Xian", "Yiwu"])
+        } _: {
+            ($0.peak, $0.survive) = (peak, survive)
+        }
+    }
+
+    @Test func aRunningClusterKeepsItsShardsAndGetsTheNodesThatItLacks() {
+        let advice = Self.running(shards: 12, peak: 150_000)
+        #expect(advice.buy?.shards == 12 && advice.buy?.machines.first == 9)
+        #expect(advice.conclusion[0].hasPrefix("You need 9 machines today, and have 6"))
+        #expect(advice.conclusion[1] == "Keep the 12 shards, with 3 replicas in 3 cities.")
+        #expect(
+            advice.commands == [
+                "suanpan cluster add-node --city Xian --count 1 --dir live",
+                "suanpan cluster add-node --city Yiwu --count 2 --dir live",
+            ])
+        #expect(Self.running(shards: 12, peak: 20_000).commands.isEmpty)
+    }
+
+    @Test func whatARunningClusterCannotGetTakesANewOne() {
+        let later = Self.running(shards: 1, peak: 80_000)
+        #expect(later.buy?.shards == 1 && later.conclusion.contains { $0.hasPrefix("These machines need 5 shards") })
+        let now = Self.running(shards: 1, peak: 150_000)
+        #expect(now.conclusion.contains { $0.contains("the largest one fits no machine") })
+        #expect(now.commands.count == 1 && now.commands[0].contains("cluster create --nodes 6 --sites 3x1 --shards 5"))
+        let safer = Self.running(shards: 12, peak: 20_000, survive: .both)
+        #expect(safer.commands.count == 1 && safer.commands[0].hasSuffix("--replicas 5"))
     }
 
     @Test func theSizeThatLastsLongestWinsAndThenTheCheapest() {

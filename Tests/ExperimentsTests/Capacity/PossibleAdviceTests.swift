@@ -93,7 +93,9 @@ struct PossibleAdviceTests {
         let advice = forecast.summary
         let buy = try #require(advice.buy)
         #expect(forecast.text.hasPrefix("Buy \(try #require(buy.machines.first)) machine"))
-        #expect(forecast.text.split(separator: "\n").allSatisfy { $0.count < 80 }, "\(forecast.text)")
+        #expect(
+            forecast.text.split(separator: "\n").allSatisfy { $0.count < 80 || $0.hasPrefix("  suanpan ") },
+            "\(forecast.text)")
         let fits = advice.sizes.prefix(wanted.machines.count).contains { !$0.machines.isEmpty }
         #expect(wanted.machines.contains(buy.machine) == fits && (fits || advice.verdict == .failed))
         for offer in advice.sizes where !offer.machines.isEmpty { try Self.check(offer, advice, record, wanted) }

@@ -30,7 +30,7 @@ struct EvaluationVerdictTests {
     }
 
     @Test func queriesTakeThePlaceOfTheAuditElsewhere() {
-        func queried(_ change: (inout Confirmation) -> Void) -> Evaluation {
+        func queried(_ change: (inout Experiments.Confirmation) -> Void) -> Evaluation {
             var confirmation = Confirmation()
             change(&confirmation)
             return evaluated { ($0.audit, $0.confirmation, $0.load.accepted) = (nil, confirmation, 10) }

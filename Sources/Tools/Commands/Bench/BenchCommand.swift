@@ -41,10 +41,12 @@ struct BenchCommand: AsyncParsableCommand {
         help: "How long each case is measured (usually 20s). Under 20s, the report warns.")
     var duration: DurationOption?
     @Option(in: 1...100, help: "Leader kills of the case failover (usually 10).") var kills: Int?
-    @Option(in: 1...Limits.maximumShards, help: "Clearing shards (usually 6).") var shards: Int?
+    @Option(help: "Clearing shards (usually 6). Repeat the option to run each case with each number.")
+    var shards: [Int] = []
     @Option(help: "The same seed gives the same payments (usually 1).") var seed: UInt64?
-    @Option(in: 10_000...10_000_000_000, help: "Payments of the cases billion and old-payments.") var payments: Int?
-    @Option(help: "Another version of suanpan, as the node of these two cases.", completion: .file())
+    @Option(in: 10_000...10_000_000_000, help: "Stored payments of the cases growth, billion and old-payments.")
+    var payments: Int?
+    @Option(help: "Another version of suanpan, as the node of billion and old-payments.", completion: .file())
     var nodeProgram: String?
     @OptionGroup var output: OutputOptions
     @Option(help: "An earlier result, as JSON: print the ratio of every figure to it.", completion: .file())
@@ -61,9 +63,16 @@ struct BenchCommand: AsyncParsableCommand {
     func run() async throws {
         // The user learns of a wrong name at once, and not after ten minutes.
         let storage = cases.compactMap(storageCase)
-        let scenarios = try (cases.isEmpty ? Benchmark.standard : cases).filter { storageCase($0) == nil }.map(scenario)
-        if storage.isEmpty, payments != nil || nodeProgram != nil {
-            throw FlagError("--payments and --node-program go with --case billion or --case old-payments")
+        let scenarios = try (cases.isEmpty ? Benchmark.standard : cases).filter { storageCase($0) == nil }
+            .flatMap { try scenario($0).withShards(shards) }
+        if let count = shards.first(where: { !(1...Limits.maximumShards).contains($0) }) {
+            throw FlagError("--shards \(count): give 1 to \(Limits.maximumShards)")
+        }
+        if storage.isEmpty, nodeProgram != nil {
+            throw FlagError("--node-program goes with --case billion or --case old-payments")
+        }
+        if storage.isEmpty, payments != nil, scenarios.allSatisfy({ $0.load.stored == nil }) {
+            throw FlagError("--payments goes with --case growth, --case billion or --case old-payments")
         }
         let old = try compare.map { try RunFile(path: $0) }
         let version = if let commit { commit } else { await Self.commit() }
@@ -129,7 +138,7 @@ struct BenchCommand: AsyncParsableCommand {
         }
         if let duration { scenario.resize(toSeconds: duration.seconds) }
         if let kills { scenario.resize(toKills: kills) }
-        if let shards { scenario.cluster?.shards = shards }
+        if let payments, scenario.load.stored != nil { scenario.load.stored = payments }
         if let seed { scenario.load.seed = seed }
         return scenario
     }

@@ -16,6 +16,9 @@ struct PlanCommand: AsyncParsableCommand {
             (SLO) while banks authorise, powers off a node and a city, and removes everything again. By default it \
             takes half an hour, and the machine should do nothing else. Ctrl-C forecasts from what is known so far.
 
+            The advice ends with the commands that carry it out: 'cluster add-node' for the cluster in --dir, or else \
+            'cluster create'.
+
             The result stays in a file. --from evaluates it for other requirements, without a new measurement, \
             and 'suanpan chaos report' compares two. docs/operating/capacity-planning.md explains the forecast.
 
@@ -101,6 +104,7 @@ struct PlanCommand: AsyncParsableCommand {
         let cluster = try existing.map { PlanRecord.Cluster(try $0.topology()) } ?? PlanRecord.Cluster(PlanRun.shape)
         let command = (["suanpan"] + CommandLine.arguments.dropFirst()).map(\.shellWord).joined(separator: " ")
         var record = PlanRecord(command: command, cluster: cluster, requirements: requirements)
+        record.running = try existing.map { .init(flag: $0.flag, cities: try $0.topology().nodes.map(\.city)) }
         record.mix = mix ?? record.mix
         record.conditions["commit"] = await BenchCommand.commit()
         return record

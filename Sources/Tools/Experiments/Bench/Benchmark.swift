@@ -19,6 +19,8 @@ package struct Benchmark: Sendable {
     /// With less, the report warns.
     static let fullSeconds = 20.0
     static let fullKills = 10
+    /// Payments per second while nodes change between two measurements of the capacity.
+    private static let lightRate = 1_000
     /// What a payment takes on disk: in three logs, checkpoints and the journal, with a reserve.
     private static let bytesPerPayment: UInt64 = 680
 
@@ -38,11 +40,15 @@ package struct Benchmark: Sendable {
     /// Makes the cluster, measures, and audits. No process is left afterwards, even after an error. The files are kept
     /// only if something is wrong.
     package func run(_ scenario: Scenario) async throws -> RunRecord {
-        try requireSpace((scenario.load.payments ?? 0) * Self.bytesPerPayment, for: scenario.name)
+        // Stored payments are on the old nodes and on the new ones, and in the journal of the subscribers.
+        let payments = (scenario.load.payments ?? 0) + 2 * UInt64(scenario.load.stored ?? 0)
+        try requireSpace(payments * Self.bytesPerPayment, for: scenario.name)
         let workspace = Workspace(path: "\(root)/\(scenario.name)")
         let testbed = try await Testbed.start(for: scenario, in: workspace)
         do {
-            let run = try await measure(scenario, on: testbed)
+            let run =
+                scenario.comparesCapacity
+                ? try await compareCapacity(scenario, on: testbed) : try await measure(scenario, on: testbed)
             if [.failed, .unknown].contains(Evaluation(run).verdict) {
                 await testbed.close()
                 log("  its files are kept in \(workspace.root) until the next run")
@@ -56,9 +62,32 @@ package struct Benchmark: Sendable {
         }
     }
 
-    private func measure(_ scenario: Scenario, on testbed: Testbed) async throws -> RunRecord {
+    /// Measures the maximum throughput before the steps and after them. The steps run under a light load, or the data
+    /// would grow as fast as it is copied. The record is that of the last load, and its audit replays all three.
+    private func compareCapacity(_ scenario: Scenario, on testbed: Testbed) async throws -> RunRecord {
+        var (full, light) = (scenario, scenario)
+        full.steps = []
+        (light.load.rate, light.load.seconds, light.load.warmUp) = (Self.lightRate, nil, 0)
+        let first = try await measure(full, on: testbed, isLast: false)
+        log("  \(first.nodes.count.counted("node")): \(Int(first.load.acceptedPerSecond)) TPS")
+        let steps = try await measure(light, on: testbed, isLast: false)
+        if let why = steps.faults.compactMap(\.failure).first ?? steps.lastingOutage ?? steps.failures.first {
+            throw LaunchError.failed("the nodes did not change: \(why)")
+        }
+        var last = try await measure(full, on: testbed)
+        last.load.generatorLimited = last.load.generatorLimited || first.load.generatorLimited
+        last.before = RunRecord.Before(
+            nodes: first.nodes.count, acceptedPerSecond: first.load.acceptedPerSecond,
+            seconds: steps.mapChanges.reduce(0) { $0 + ($1.end ?? $1.begin) - $1.begin })
+        return last
+    }
+
+    /// - Parameter isLast: whether the cluster stops afterwards, and is audited.
+    private func measure(_ scenario: Scenario, on testbed: Testbed, isLast: Bool = true) async throws -> RunRecord {
         var experiment = Experiment(scenario, on: testbed)
-        experiment.journal = testbed.journal
+        (experiment.journal, experiment.stopsTestbed) = (isLast ? testbed.journal : nil, isLast)
+        // A subscriber must miss nothing when its replica moves.
+        experiment.checksBooks = scenario.changesNodes && scenario.subscribers != nil
         // A fault that lasts until the end is a condition of the case. Its recovery is not measured.
         experiment.heals = scenario.plannedEnd < scenario.load.seconds ?? .infinity
         // Writing the journal would take CPU time from the measurement.
@@ -84,6 +113,20 @@ package struct Benchmark: Sendable {
 }
 
 extension Scenario {
+    /// Whether the benchmark measures the maximum throughput twice: before the nodes change, and afterwards.
+    package var comparesCapacity: Bool { changesNodes && load.rate == nil && load.seconds != nil }
+
+    /// One scenario for each number of shards. If there are several, their names tell them apart.
+    package func withShards(_ counts: [Int]) -> [Scenario] {
+        guard !counts.isEmpty else { return [self] }
+        return counts.map { count in
+            var scenario = self
+            scenario.cluster?.shards = count
+            if counts.count > 1 { scenario.name += "-\(count)" }
+            return scenario
+        }
+    }
+
     /// Stretches or shrinks the measured time, and the times of the faults with it. A load without a time stays.
     package mutating func resize(toSeconds seconds: Double) {
         guard let usual = load.seconds else { return }

@@ -33,7 +33,29 @@ extension RunRecord {
     }
 
     /// What only some scenarios measure.
-    var caseFigures: [RunFigure?] { stepFigures + feedFigures + (deadBank?.figures ?? []) + longFigures }
+    var caseFigures: [RunFigure?] {
+        stepFigures + feedFigures + (deadBank?.figures ?? []) + longFigures + storedFigures + capacityFigures
+    }
+
+    private var storedFigures: [RunFigure?] {
+        guard let repeats else { return [] }
+        return [
+            RunFigure("old ids sent again", Double(repeats.sent), .high, Readable.whole),
+            RunFigure("old ids with another answer", Double(repeats.sent - repeats.same), .zero, Readable.whole),
+        ]
+    }
+
+    private var capacityFigures: [RunFigure?] {
+        guard let before else { return [] }
+        return [
+            RunFigure("TPS before, \(before.nodes.counted("node"))", before.acceptedPerSecond, .high, Readable.whole),
+            RunFigure("TPS after, \(nodes.count.counted("node"))", load.acceptedPerSecond, .high, Readable.whole),
+            RunFigure("TPS after / before", load.acceptedPerSecond / max(before.acceptedPerSecond, 1), .high) {
+                $0.short
+            },
+            RunFigure("all moves", before.seconds, .low, Readable.seconds),
+        ]
+    }
 
     /// How the cluster reacted to a sudden change of the rate.
     private var stepFigures: [RunFigure?] {
@@ -51,10 +73,13 @@ extension RunRecord {
 
     private var feedFigures: [RunFigure?] {
         guard let feeds else { return [] }
+        let audited = books == nil ? nil : audit
         return [
             RunFigure("notifications per payment", perPayment(feeds.lines), .high) { $0.short },
             RunFigure("notification delay, p50", feeds.p50Ms, .low, Readable.milliseconds),
             RunFigure("notification delay, p99", feeds.p99Ms, .low, Readable.milliseconds),
+            RunFigure("notifications audited", audited.map { Double($0.notifications) }, .high, Readable.whole),
+            RunFigure("notifications missed", audited.map { Double($0.missingNotifications) }, .zero, Readable.whole),
         ]
     }
 

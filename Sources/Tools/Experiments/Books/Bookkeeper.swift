@@ -26,6 +26,17 @@ final class Bookkeeper: Sendable {
         cursors.withLock { $0[bureau, default: [:]][part.shard] = part.next }
     }
 
+    /// Waits until the bureaus are notified of everything that is decided now, or until the time is over.
+    func awaitBureaus(_ count: Int, for seconds: Double) async throws {
+        let client = try Access.asOperator(testbed.workspace)
+        defer { client.close() }
+        let shards = try await client.windowStatuses().compactMap(\.reply)
+        try await waitUntil(for: .seconds(seconds)) {
+            let seen = cursors.withLock { $0 }
+            return (0..<count).allSatisfy { one in shards.allSatisfy { seen[one]?[$0.shard] ?? .zero >= $0.next } }
+        }
+    }
+
     /// Cuts off the last window, and compares. Call it when every payment has its outcome.
     func close(bureaus: Int, settles: Bool) async throws -> BookCheck {
         let client = try Access.asOperator(testbed.workspace)
@@ -34,16 +45,12 @@ final class Bookkeeper: Sendable {
         check.errors[.refund] = try await exceedCaps()
         let last = try await client.windows().open
         _ = try await client.windows(.cutOff(last.next))
-        var shards: [ReportReply] = []
         let isDone = try await waitUntil(for: .seconds(Run.timeout)) {
-            shards = try await client.windowStatuses().compactMap(\.reply)
+            let shards = try await client.windowStatuses().compactMap(\.reply)
             return shards.count { (settles ? $0.windows.settled : $0.closed) >= last } == testbed.topology.shardCount
         }
         // If a bureau does not catch up, the audit names what it lacks.
-        try await waitUntil(for: .seconds(Run.timeout)) {
-            let seen = cursors.withLock { $0 }
-            return (0..<bureaus).allSatisfy { one in shards.allSatisfy { seen[one]?[$0.shard] ?? .zero >= $0.next } }
-        }
+        try await awaitBureaus(bureaus, for: Run.timeout)
         try journal.finish()
         guard isDone else {
             check.errors[.settlement] = "window \(last) was not \(settles ? "settled" : "closed") in time"
@@ -73,7 +80,7 @@ final class Bookkeeper: Sendable {
         var sample = stride(from: 0, to: full.count, by: full.count / 100 + 1).map { full[$0] }
         guard !sample.isEmpty else { return nil }
         let bureau = try Access.bureau(for: Set(sample.map(\.id.debtor)).sorted(), testbed.workspace)
-        let client = try SuanpanClient(topology: testbed.topology, identities: [bureau])
+        let client = try SuanpanClient(topology: try testbed.workspace.topology(), identities: [bureau])
         defer { client.close() }
         for (index, refund) in sample.enumerated() {
             sample[index].id = try await client.newID(debtor: refund.id.debtor, instructing: refund.id.debtor)

@@ -10,11 +10,12 @@ extension Forecast {
         var rows: [[String]]
     }
 
-    /// For people, the advice first. A line has fewer than 80 columns.
+    /// For people, the advice first and its commands last. Any other line has fewer than 80 columns.
     package var text: String {
         let tables = sections.map { "\($0.title)\n" + Table($0.header, rows: $0.rows).text }
         let parts = [conclusion, warnings.map { "warning: \($0)" }].map { $0.map { "\($0)\n" }.joined() }
-        return (parts + tables).filter { !$0.isEmpty }.joined(separator: "\n").wrapped(columns: 80)
+        let end = commandsTitle.map { "\n\($0)\n" + commands.map { "  \($0)\n" }.joined() } ?? ""
+        return (parts + tables).filter { !$0.isEmpty }.joined(separator: "\n").wrapped(columns: 80) + end
     }
 
     var sections: [Section] {

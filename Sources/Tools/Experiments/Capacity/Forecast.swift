@@ -1,4 +1,5 @@
 import ClearingModel
+import Faults
 import Text
 
 /// What to buy, and how long it is enough. Made from a measurement and the requirements alone.
@@ -13,6 +14,8 @@ package struct Forecast: Sendable {
         /// `nil` = the run has measured nothing.
         package var buy: Offer?
         package var sizes: [Offer]
+        /// They carry out the advice for today.
+        package var commands: [String]
     }
 
     let record: PlanRecord
@@ -20,13 +23,19 @@ package struct Forecast: Sendable {
     let basis: Basis
     /// `nil` = the run has measured nothing.
     let purchase: Purchase?
+    /// The same for a new cluster, which may have any number of shards.
+    private let fresh: Purchase?
 
     package init(_ record: PlanRecord, _ requirements: PlanRequirements) {
         self.record = record
         self.requirements = requirements
         basis = Basis(record, requirements)
         let fleet = Fleet(record: record, requirements: requirements, basis: basis)
-        purchase = basis.nodeRate > 0 ? Purchase(fleet) : nil
+        fresh = basis.nodeRate > 0 ? Purchase(fleet) : nil
+        // A running cluster can get more nodes, but no more shards or replicas.
+        let canGrow = record.running != nil && record.cluster.replicas == basis.replicas
+        let kept = canGrow && fresh != nil ? Purchase(fleet, keepsCluster: true) : nil
+        purchase = kept?.hasFittingSize == true || fresh?.hasFittingSize == false ? kept ?? fresh : fresh
     }
 
     /// Failed = no machine size fits, or the cluster misses the SLO. Unknown = the forecast rests on a range or an
@@ -38,7 +47,7 @@ package struct Forecast: Sendable {
     package var summary: Summary {
         Summary(
             verdict: verdict, conclusion: conclusion, warnings: warnings, replicas: basis.replicas,
-            cities: basis.cities, buy: purchase?.best, sizes: purchase?.offers ?? [])
+            cities: basis.cities, buy: purchase?.best, sizes: purchase?.offers ?? [], commands: commands)
     }
 
     /// The conclusion in sentences. The first one says what to buy today.
@@ -53,11 +62,15 @@ package struct Forecast: Sendable {
         let fastest: Double = requirements.machines.map(\.speed).max() ?? 1
         let isTooFast = best.machine.speed > max(fastest, 3)
         let largest = { purchase.fleet.need($0, purchase.fleet.layout(best).largest, growth: 1).bytes }
+        let machines = purchase.today.counted("machine")
         let texts: [String?] = [
-            "Buy \(purchase.today.counted("machine")) today: \(best.machine.text).",
+            purchase.keepsCluster
+                ? "You need \(machines) today, and have \(record.cluster.nodes): \(best.machine.text)."
+                : "Buy \(machines) today: \(best.machine.text).",
             purchase.hasFittingSize ? nil : "No size of --machine is enough today. This is the nearest one that is.",
             isTooFast ? "No core is so fast: measure on a quiet, faster machine, or lower --peak." : nil,
-            "Make \(best.shards.counted("shard")), with \(shape.text).",
+            "\(purchase.keepsCluster ? "Keep the" : "Make") \(best.shards.counted("shard")), with \(shape.text).",
+            shardRemark(purchase),
             record.debtors.first.map {
                 "The largest debtor has \($0.rounded(places: 2).percent) of the payments, and cannot be split."
             },
@@ -71,6 +84,47 @@ package struct Forecast: Sendable {
                 },
         ]
         return texts.compactMap { $0 }
+    }
+
+    /// What the shards and replicas of a running cluster cost it. `nil` = nothing.
+    private func shardRemark(_ purchase: Purchase) -> String? {
+        guard record.running != nil, let new = fresh?.best else { return nil }
+        let (old, shards) = (record.cluster, new.shards.counted("shard"))
+        if old.replicas != basis.replicas { return "The running cluster cannot get more replicas, so make a new one." }
+        guard purchase.keepsCluster else {
+            return "With the \(old.shards.counted("shard")) of the running cluster, the largest one fits no machine. "
+                + "Shards never split, so make a new cluster."
+        }
+        guard new.machines.count > purchase.best.machines.count else { return nil }
+        return "These machines need \(shards) to last longer. Shards never split, so that takes a new cluster."
+    }
+
+    /// What gives the advised cluster its machines for today. Empty if the running cluster has them.
+    var commands: [String] {
+        guard let purchase else { return [] }
+        guard purchase.keepsCluster, let running = record.running else {
+            let days = requirements.retainedDays
+            return [
+                "suanpan cluster create --nodes \(purchase.today) --sites \(basis.cities)x1 --shards "
+                    + "\(purchase.best.shards) --replicas \(basis.replicas)"
+                    + (days == Limits.usualRetainedDays ? "" : " --retained-days \(days)")
+            ]
+        }
+        // The forecast has as many machines in each city.
+        let others = SiteGrid.cityNames.filter { !running.cities.contains($0) }
+        return (Set(running.cities).sorted() + others).prefix(basis.cities).compactMap { city in
+            let count = purchase.today / basis.cities - running.cities.count { $0 == city }
+            return count > 0 ? "suanpan cluster add-node --city \(city.shellWord) --count \(count)\(running.flag)" : nil
+        }
+    }
+
+    /// The sentence before the commands. `nil` = the run has measured nothing.
+    var commandsTitle: String? {
+        guard let purchase else { return nil }
+        guard purchase.keepsCluster else { return "To make this cluster (on other machines, with --topology):" }
+        return commands.isEmpty
+            ? "Nothing to do, if the running nodes have this size."
+            : "To add the machines, if the others have this size:"
     }
 
     /// The month in which payments have grown so much. `nil` = not within 50 years.

@@ -9,10 +9,12 @@ package enum PlanPage {
         let leads = Page.paragraphs(forecast.conclusion.dropFirst(), look: "lead")
         let warnings: [Markup] = forecast.warnings.map { "<p>\(Mark.doubt.around($0))</p>\n" }
         let tables: [Markup] = forecast.sections.map { "<h2>\($0.title)</h2>\n\(table($0.header, $0.rows))" }
+        let commands: [Markup] = forecast.commands.map { "<code class='command'>\($0)</code>\n" }
+        let end: Markup = forecast.commandsTitle.map { "<h2>Commands</h2>\n<p>\($0)</p>\n\(commands)" } ?? ""
         let body: Markup = """
             <h1>\(forecast.conclusion[0])</h1>
             \(leads)<code class='command'>\(record.command)</code>
-            \(warnings)\(growth(forecast))\(tables)\(latencies(record))\(trials(record))\(conditions(record))
+            \(warnings)\(growth(forecast))\(tables)\(latencies(record))\(trials(record))\(conditions(record))\(end)
             """
         return Page(title: forecast.conclusion[0], body: body).html
     }

@@ -19,6 +19,19 @@ package struct PlanRecord: Codable, Hashable, Sendable {
         }
     }
 
+    /// A measured cluster that goes on running.
+    package struct Running: Codable, Hashable, Sendable {
+        /// What commands need to find it (`Workspace.flag`).
+        package var flag: String
+        /// The city of each node.
+        package var cities: [String]
+
+        package init(flag: String, cities: [String]) {
+            self.flag = flag
+            self.cities = cities
+        }
+    }
+
     /// The highest rate within the SLO, while the cluster had lost something.
     package struct Search: Codable, Hashable, Sendable {
         package var loss: Trial.Loss
@@ -80,6 +93,8 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     /// was gone, so the rates without it are too high.
     package var share: Double?
     package var cluster: Cluster
+    /// `nil` = the plan has made clusters of its own.
+    package var running: Running?
     package var mix = LoadMix.clearing
     /// The requirements when the run began. `suanpan plan --from` changes parts of it.
     package var requirements: PlanRequirements

@@ -17,16 +17,21 @@ struct Purchase: Sendable {
     let offers: [Offer]
     /// It is enough for most of the planned years, and then the cheapest.
     let best: Offer
+    /// Whether the offers have the shards of the running cluster, so that it only needs more nodes.
+    let keepsCluster: Bool
 
     var today: Int { best.machines[0] }
     var hasFittingSize: Bool { offers.count == fleet.requirements.machines.count }
     /// When the resources of today's machines end.
     var ends: [(resource: Resource, growth: Double)] { fleet.ends(best.machine, fleet.layout(best), machines: today) }
 
-    init(_ fleet: Fleet) {
+    /// - Parameter keepsCluster: whether only the shards of the measured cluster are considered.
+    init(_ fleet: Fleet, keepsCluster: Bool = false) {
         self.fleet = fleet
+        self.keepsCluster = keepsCluster
         // So many shards are enough to give each machine of the largest cluster its own.
-        let layouts = (1...Limits.maximumNodes).map { Layout(shards: $0, debtors: fleet.record.debtors) }
+        let counts = keepsCluster ? [fleet.record.cluster.shards] : Array(1...Limits.maximumNodes)
+        let layouts = counts.map { Layout(shards: $0, debtors: fleet.record.debtors) }
         var offers = fleet.requirements.machines.map { fleet.offer($0, layouts) }
         if offers.allSatisfy(\.machines.isEmpty) {
             let nearest = offers.max { fleet.limits($0)[0].growth < fleet.limits($1)[0].growth } ?? offers[0]

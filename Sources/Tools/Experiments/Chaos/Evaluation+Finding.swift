@@ -106,6 +106,10 @@ extension Evaluation {
         /// What has failed around the payments.
         private static func failures(_ run: RunRecord) -> [Finding] {
             var texts = run.failures
+            if let repeats = run.repeats, repeats.same < repeats.sent {
+                let other = (repeats.sent - repeats.same).grouped
+                texts.append("\(other) of \(repeats.sent.grouped) old ids did not get their first answer again")
+            }
             guard !run.interrupted else { return texts.map { Finding(.failed, $0) } }
             if run.faults.isEmpty, run.accepted == 0 { texts.append("no payment was accepted") }
             // Closed books say more, and do not depend on the speed of the machine.

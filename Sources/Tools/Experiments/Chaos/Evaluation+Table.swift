@@ -45,7 +45,9 @@ extension Evaluation.Row {
         var notes: [String] = []
         let silent = silentShards.map { ShardID($0) }
         if !silent.isEmpty { notes.append("nothing accepted afterwards in \(silent.named)") }
-        if fault.end == nil {
+        if kind.part == .map {
+            notes += fault.end.map { fault.evidence + ["took \(Fixed($0 - fault.begin, 1)) s"] } ?? ["did not finish"]
+        } else if fault.end == nil {
             notes.append("never healed")
         } else if fault.caughtUp == nil {
             notes.append("its nodes did not catch up")

@@ -36,12 +36,14 @@ extension Evaluation {
 
     /// What was tested.
     var title: String {
-        let cities = Set(run.nodes.map(\.city)).count
+        let (first, last) = (run.nodes.filter { $0.joined == nil }, run.nodes.filter { $0.left == nil })
+        let cities = Set(last.map(\.city)).count
         let spread = cities > 1 ? " in \(cities) cities" : ""
         let seconds = Int((run.tenths.last?.end ?? 0).rounded())
         var parts = [run.name]
         if let seed = run.seed, !run.name.hasPrefix("seed-\(seed)-") { parts.append("seed \(seed)") }
-        parts.append("\(run.nodes.count.counted("node"))\(spread), \(run.shards.counted("shard"))")
+        let before = first.count == last.count ? "" : "\(first.count) to "
+        parts.append("\(before)\(last.count.counted("node"))\(spread), \(run.shards.counted("shard"))")
         parts.append("\(run.rate.grouped) TPS for \(seconds) s")
         return parts.joined(separator: " · ")
     }

@@ -28,6 +28,8 @@ package struct Experiment: Sendable {
             case .second(let second, _): second.text
             case .began(let fault): line(fault, at: fault.begin, "begins: \(fault.text)")
             case .ended(let fault): line(fault, at: fault.end, "ends")
+            case .over(let fault) where fault.kind.part == .map:
+                line(fault, at: fault.end, "is over: \(fault.evidence.joined(separator: ", "))")
             case .over(let fault): line(fault, at: fault.caughtUp, "is over: everything has caught up")
             case .missed(let fault): line(fault, at: fault.begin, "cannot be injected: \(fault.failure ?? "")")
             }
@@ -76,6 +78,7 @@ package struct Experiment: Sendable {
             try await parties.start()
             record = try await Run(self, parties).measure()
             books = try await parties.gatewayBooks(after: record)
+            record.repeats = try await parties.repeats(after: record)
             record.books = try await parties.closeBooks(after: record)
         } catch {
             await parties.stop()
@@ -105,6 +108,11 @@ package struct Experiment: Sendable {
             throw LaunchError.configuration(
                 "'banks: instant', 'windows' and 'gateways' would change the cluster in \(workspace.root) for good: "
                     + "give the scenario a 'cluster' of its own")
+        }
+        if let step = scenario.steps.first(where: { $0.fault.kind.part == .map }) {
+            throw LaunchError.configuration(
+                "'\(step.fault.kind.rawValue)' would change the cluster in \(workspace.root) for good: give the "
+                    + "scenario a 'cluster' of its own")
         }
         if testbed.isElsewhere { return try await checkElsewhere() }
         let steps = scenario.steps.filter(\.fault.kind.isInsideNode).map { "\($0.number)" }

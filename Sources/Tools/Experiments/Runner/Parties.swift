@@ -20,6 +20,7 @@ final class Parties {
     private var clients: [SuanpanClient] = []
     private var streams: [EventStream.AsyncIterator] = []
     private var scheduled: RunClock?
+    private var stored: StoredPayments?
 
     init(_ scenario: Scenario, _ testbed: Testbed, keepsBooks: Bool) throws {
         self.scenario = scenario
@@ -50,7 +51,16 @@ final class Parties {
         if let rate = scenario.gateways?.rate { try await gateways?.start(rate: rate) }
         // The bureaus must know the banks of the gateways too.
         if let subscribers = scenario.subscribers { try await start(subscribers) }
+        guard let count = scenario.load.stored else { return }
+        stored = try await cancelWhenGracefulShutdown { [testbed, bookkeeper, readers] in
+            let stored = try await StoredPayments(count: count, in: testbed.workspace)
+            // Subscribers that catch up would disturb the baseline.
+            try await bookkeeper?.awaitBureaus(readers, for: 10 * Run.timeout)
+            return stored
+        }
     }
+
+    private var readers: Int { scenario.subscribers.map { $0.areReading ? $0.count : 0 } ?? 0 }
 
     private func start(_ banks: Scenario.Banks) async throws {
         let options = banks == .instant ? ["--latency", "0", "--decline", "0", "--bookings"] : []
@@ -70,7 +80,7 @@ final class Parties {
         switch subscribers {
         case .bureaus(let count):
             let bureaus = try testbed.bureaus(count)
-            let client = try SuanpanClient(topology: testbed.topology, identities: bureaus)
+            let client = try SuanpanClient(topology: try testbed.workspace.topology(), identities: bureaus)
             clients.append(client)
             let start: FeedCursor = bookkeeper == nil ? .now(of: testbed.topology) : .start(of: testbed.topology)
             for (identity, participants) in bureaus.map({ Set($0.participants) }).enumerated() {
@@ -109,10 +119,16 @@ final class Parties {
         return try await cancelWhenGracefulShutdown { try await gateways.closeBooks(processes: processes) }
     }
 
+    /// `nil` if no payments were stored, or the run has not reached its end.
+    func repeats(after run: RunRecord) async throws -> RunRecord.Repeats? {
+        guard let stored, run.lastingOutage == nil, !run.interrupted else { return nil }
+        return try await cancelWhenGracefulShutdown { try await stored.sendAgain() }
+    }
+
     /// `nil` if nobody keeps books, or if some payment may still be open.
     func closeBooks(after run: RunRecord) async throws -> BookCheck? {
         guard let bookkeeper, run.lastingOutage == nil, !run.interrupted, run.unknown == 0 else { return nil }
-        let (bureaus, settles) = (scenario.subscribers.map { $0.areReading ? $0.count : 0 } ?? 0, scheduled != nil)
+        let (bureaus, settles) = (readers, scheduled != nil)
         return try await cancelWhenGracefulShutdown { try await bookkeeper.close(bureaus: bureaus, settles: settles) }
     }
 

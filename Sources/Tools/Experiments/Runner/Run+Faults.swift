@@ -1,5 +1,6 @@
 import ClearingModel
 import Faults
+import Growth
 import LocalCluster
 import SuanpanClient
 import Text
@@ -9,7 +10,7 @@ extension Run {
     func begin(_ step: Scenario.Step) async throws {
         endBaseline()
         // The newest sample may be older than the newest leader.
-        let status = try await testbed.workspace.survey(testbed.topology)
+        let status = try await testbed.workspace.survey()
         // This fault may end a process, and with it the counters that show an earlier fault.
         for position in faults.indices where !faults[position].isOver { faults[position].count(status) }
         var fixed = step
@@ -25,6 +26,8 @@ extension Run {
             timeline.finish(step.number, at: clock.now)
             return try await miss(step, "\(error)")
         }
+        if let position = record.scenario.steps.firstIndex(of: step) { record.scenario.steps[position] = fixed }
+        if let change = RunningChange(fixed, status, in: testbed.workspace, clock) { return try await begin(change) }
         let children = try await supervisor.children()
         // What a process has used is lost when it ends.
         let nodes = fixed.fault.fixedNodes(of: status.nodes.map(\.id))
@@ -40,7 +43,6 @@ extension Run {
         if active.kind == .powerOff { sampler.powerOff(active.nodes) }
         if active.kind == .day { await parties.gateways?.beginNextDay() }
         faults.append(injected)
-        if let position = record.scenario.steps.firstIndex(of: step) { record.scenario.steps[position] = fixed }
         timeline.begin(step.number, at: injected.record.begin)
         try await experiment.progress(.began(injected.record))
     }
@@ -104,9 +106,21 @@ extension Run {
     }
 
     private func isBack(_ fault: InjectedFault, _ status: ClusterStatus) async throws -> Bool {
-        guard fault.record.kind.part == .participant else { return status.areBack(fault.active.nodes) }
+        guard fault.record.kind.part == .participant else {
+            guard status.areBack(fault.active.nodes) else { return false }
+            return fault.record.kind == .wipe ? await areRefilled(fault.active.nodes.map { NodeID($0) }) : true
+        }
         let held = try await supervisor.children().filter { fault.active.holds.contains($0.name) }
         return held.allSatisfy { $0.isRunning && $0.report != nil } && status.settledWindow ?? 0 >= fault.heldWindow
+    }
+
+    /// Whether the nodes vote on their new disks. For a moment, a node on an empty disk is a member of nothing, and so
+    /// lags behind nothing.
+    private func areRefilled(_ nodes: [NodeID]) async -> Bool {
+        guard let census = try? await MapEditor(testbed.workspace).census() else { return false }
+        return nodes.allSatisfy {
+            census.report(of: $0) != nil && census.map.shards(of: $0).allSatisfy(census.isSettled)
+        }
     }
 
     /// Call this just before the fault ends. If something cannot be found out, the fault has no evidence.
@@ -128,7 +142,7 @@ extension Run {
     }
 
     /// The steps that wait for this one never begin.
-    private func giveUp(_ number: Int, _ why: String) async throws {
+    func giveUp(_ number: Int, _ why: String) async throws {
         for step in timeline.giveUp(number) { try await miss(step, why) }
     }
 

@@ -9,12 +9,13 @@ extension Run {
     var recordSoFar: RunRecord {
         var run = record
         run.tenths = load.tenths
-        run.faults = (record.faults + faults.map(evaluated)).sorted { $0.number < $1.number }
+        run.faults = (record.faults + faults.map(evaluated) + changes.map(evaluated)).sorted { $0.number < $1.number }
         return run
     }
 
     /// Ends the load, and collects everything that was measured.
     func finish() async throws -> RunRecord {
+        for change in changes { await change.cancel() }
         if experiment.heals { await heal() }
         for position in faults.indices where !experiment.heals && faults[position].end == nil {
             await collectEvidence(position)
@@ -28,7 +29,7 @@ extension Run {
         for position in faults.indices where !faults[position].isOver {
             faults[position].collectAfter(sampler.last.status, children)
         }
-        let known = record.faults.map(\.number) + faults.map(\.record.number)
+        let known = record.faults.map(\.number) + faults.map(\.record.number) + changes.map(\.record.number)
         record.faults += record.scenario.steps.filter { !known.contains($0.number) }
             .map { missed($0, "the run was over before it began") }
 

@@ -29,6 +29,7 @@ final class Run {
     var record: RunRecord
     var timeline: RunTimeline
     var faults: [InjectedFault] = []
+    var changes: [RunningChange] = []
     /// How often a step could not begin, because a shard had no leader.
     var tries: [Int: Int] = [:]
     /// The drawn faults whose nodes are chosen, by their numbers.
@@ -36,7 +37,9 @@ final class Run {
     /// The usual gap between acceptances, for each shard that had some in the baseline.
     private(set) var usualGaps: [ShardID: Double] = [:]
     var meter: RunMeter
-    var logs: [(node: NodeID, lines: NodeLogs)]
+    /// When the meter has last read the nodes that are leaving.
+    var metered = -Double.infinity
+    var logs: [(node: NodeID, lines: NodeLogs)] = []
     private var hasBaseline = false
     private var recovery: Recovery?
     private var (seenSample, seenTenths, reportedSeconds) = (0.0, 0, 0)
@@ -51,18 +54,10 @@ final class Run {
         self.experiment = experiment
         self.parties = parties
         timeline = RunTimeline(scenario.steps)
-        let nodes = testbed.topology.nodes
+        let nodes = try testbed.workspace.topology().nodes
         record = RunRecord(
             scenario, nodes: nodes.map { .init(id: $0.id.rawValue, city: $0.city) },
             shards: testbed.topology.shardCount)
-        var followed: [(node: NodeID, lines: NodeLogs)] = []
-        for node in scenario.steps.isEmpty ? [] : nodes {
-            var lines = NodeLogs([node.id], in: testbed.workspace, lines: 0)
-            // From now on, it has only what is new.
-            _ = await lines.next()
-            followed.append((node.id, lines))
-        }
-        logs = followed
         meter = RunMeter(testbed)
         sampler = ClusterSampler(try await testbed.status())
         let plan = scenario.load.plan(isOpen: experiment.heals && !scenario.steps.isEmpty)
@@ -81,6 +76,15 @@ final class Run {
             await load.cancel()
             throw error
         }
+        if scenario.changesNodes { load.setSection(.baseline) }
+        for node in nodes where !scenario.steps.isEmpty { await followLog(of: node.id) }
+    }
+
+    /// From now on, the run gets what the node logs.
+    func followLog(of node: NodeID) async {
+        var lines = NodeLogs([node], in: testbed.workspace, lines: 0)
+        _ = await lines.next()
+        logs.append((node, lines))
     }
 
     func measure() async throws -> RunRecord {
@@ -97,6 +101,7 @@ final class Run {
             record.interrupted = Task.isShuttingDownGracefully
             return try await finish()
         } catch {
+            for change in changes { await change.cancel() }
             await load.cancel()
             throw error
         }
@@ -132,6 +137,7 @@ final class Run {
     func endBaseline() {
         guard !hasBaseline else { return }
         hasBaseline = true
+        load.setSection(nil)
         record.steady = min(record.steady, clock.now)
         record.lateLimitMs = experiment.lateLimitMs ?? max(20, 2 * (load.tenths.map(\.p99Ms).median ?? 0))
         load.setLateLimit(milliseconds: record.lateLimitMs)
@@ -167,9 +173,10 @@ final class Run {
         }
         seenSample = sample.time
         for position in faults.indices where !faults[position].isOver { try await watch(position, sample) }
+        try await watchChanges()
         if faults.allSatisfy(\.isOver), sample.status.nodes.allSatisfy({ $0.state == .stopped }) {
             record.lastingOutage =
-                "all nodes have ended: see \(testbed.log(of: testbed.topology.nodes[0].id))"
+                "all nodes have ended: see \(testbed.log(of: NodeID(sample.status.nodes[0].id)))"
         }
     }
 

@@ -30,6 +30,7 @@ struct RunLoad {
         var accepted: UInt64 = 0
         var lateLimitMs = Double.infinity
         var isSending = true
+        var section: RunRecord.Section?
     }
 
     private final class Shared: Sendable {
@@ -47,6 +48,7 @@ struct RunLoad {
         var configuration = load
         configuration.intervalSeconds = 0.1
         configuration.slowMs = { shared.state.withLock { $0.lateLimitMs } }
+        configuration.section = { shared.state.withLock { $0.section?.rawValue } }
         configuration.endsWarmUp = { shared.state.withLock { $0.isWarm } }
         // After the plan has ended by itself, a stop would end the wait for the last outcomes.
         configuration.stops = {
@@ -108,6 +110,9 @@ struct RunLoad {
     var warmUp: [LoadInterval] { shared.state.withLock { $0.warmUp } }
     var tenths: [LoadInterval] { shared.state.withLock { $0.tenths } }
     var accepted: UInt64 { shared.state.withLock { $0.accepted } }
+
+    /// From now on, latencies count for this section too.
+    func setSection(_ section: RunRecord.Section?) { shared.state.withLock { $0.section = section } }
 
     /// From now on, `LoadInterval.slow` counts the payments that take longer than this.
     func setLateLimit(milliseconds: Double) { shared.state.withLock { $0.lateLimitMs = milliseconds } }

@@ -21,7 +21,7 @@ struct RunMeter {
 
     mutating func read(_ children: [ChildStatus]) async {
         let awake = children.filter { $0.isRunning && !$0.isPaused }.compactMap(\.node)
-        let nodes = try? Nodes(of: testbed.workspace, testbed.topology)
+        let nodes = try? Nodes(of: testbed.workspace)
         let pages = await nodes?.metrics(of: testbed.isElsewhere ? nil : awake) ?? [:]
         if testbed.isElsewhere { for (node, page) in pages { read(node, ProcessUse(metrics: page)) } }
         for child in children where child.isRunning {
@@ -53,6 +53,8 @@ struct RunMeter {
         await read(try await testbed.supervisor.children())
         for one in readings { used[one.name] = (used[one.name] ?? ProcessUse()) + (one.last - one.first) }
         record.processes = used
-        record.throttledSeconds = (try await testbed.status().cpuLimit?.throttledSeconds ?? 0) - throttledSeconds
+        // A node that has left takes its part with it.
+        record.throttledSeconds = max(
+            0, (try await testbed.status().cpuLimit?.throttledSeconds ?? 0) - throttledSeconds)
     }
 }

@@ -33,6 +33,25 @@ extension RunRecord {
         ]
     }
 
+    /// The steps that have added, decommissioned or rebalanced nodes.
+    var mapChanges: [Fault] { faults.filter { $0.kind.part == .map && $0.failure == nil } }
+
+    var moveFigures: [RunFigure?] {
+        guard !mapChanges.isEmpty else { return [] }
+        let times = mapChanges.map { ($0.end ?? .infinity) - $0.begin }
+        let (before, during) = (
+            load.sectionP99Ms?[Section.baseline.rawValue], load.sectionP99Ms?[Section.moves.rawValue]
+        )
+        return zip(mapChanges, times).map {
+            RunFigure("step \($0.number), \($0.kind.rawValue)", $1, .low, Readable.seconds)
+        }
+            + [
+                RunFigure("all moves", times.count > 1 ? times.reduce(0, +) : nil, .low, Readable.seconds),
+                RunFigure("p99 before the moves", before, .low, Readable.milliseconds),
+                RunFigure("p99 during the moves", during, .low, Readable.milliseconds),
+            ]
+    }
+
     var faultFigures: [RunFigure?] {
         // A bank that fails stops no shard.
         guard faults.contains(where: { $0.kind != .bank }) else { return [] }
@@ -44,6 +63,6 @@ extension RunRecord {
             RunFigure("median outage of a shard", outages.median, .low, Readable.milliseconds),
             RunFigure("longest outage of a shard", outages.longest, .low, Readable.milliseconds),
             RunFigure("longest recovery time", recovery, .low, Readable.seconds),
-        ]
+        ] + moveFigures
     }
 }

@@ -10,6 +10,9 @@ package struct RunRecord: Codable, Sendable {
     package struct Node: Codable, Hashable, Sendable {
         package var id: UInt32
         package var city: String
+        /// When a step began to add it, and when it had left. `nil` = it was there at the beginning, or at the end.
+        package var joined: Double?
+        package var left: Double?
         package init(id: UInt32, city: String) {
             self.id = id
             self.city = city
@@ -26,7 +29,7 @@ package struct RunRecord: Codable, Sendable {
         package var mechanism: String
         package var nodes: [UInt32]
         package var begin: Double
-        /// When it was healed; `nil` = never.
+        /// When it was healed, or when its moves had ended; `nil` = never.
         package var end: Double?
         /// When the nodes had caught up after that; `nil` = never.
         package var caughtUp: Double?
@@ -46,6 +49,37 @@ package struct RunRecord: Codable, Sendable {
             self.mechanism = mechanism
             self.nodes = nodes
             self.begin = begin
+        }
+    }
+
+    /// The parts of a run with a p99 of their own, in `LoadResult.sectionP99Ms`.
+    package enum Section: String, Sendable {
+        case baseline
+        /// While a step adds, decommissions or rebalances nodes.
+        case moves
+    }
+
+    /// A sample of the stored payments, sent again after the last fault.
+    package struct Repeats: Codable, Hashable, Sendable {
+        package var sent: Int
+        /// Those that got their first decision again.
+        package var same: Int
+        package init(sent: Int, same: Int) {
+            self.sent = sent
+            self.same = same
+        }
+    }
+
+    /// The maximum throughput of the same cluster, before steps changed its nodes.
+    package struct Before: Codable, Hashable, Sendable {
+        package var nodes: Int
+        package var acceptedPerSecond: Double
+        /// How long the steps took.
+        package var seconds: Double
+        package init(nodes: Int, acceptedPerSecond: Double, seconds: Double) {
+            self.nodes = nodes
+            self.acceptedPerSecond = acceptedPerSecond
+            self.seconds = seconds
         }
     }
 
@@ -135,6 +169,7 @@ package struct RunRecord: Codable, Sendable {
     package var started: UInt64 = 0
     /// What the scenario does not say: `machine`, `file system`, `commit`.
     package var conditions: [String: String] = [:]
+    /// Also those that came or went during the run.
     package var nodes: [Node]
     package var shards: Int
 
@@ -176,6 +211,8 @@ package struct RunRecord: Codable, Sendable {
     package var windows: Windows?
     package var gateways: GatewayCheck?
     package var books: BookCheck?
+    package var repeats: Repeats?
+    package var before: Before?
     /// From a start of all nodes after the run until every shard had a leader.
     package var restartSeconds: Double?
     /// What was wrong in the end, if a shard took no payments, or a node did not come back. `nil` = all went on.

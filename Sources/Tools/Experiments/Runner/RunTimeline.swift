@@ -42,9 +42,8 @@ package struct RunTimeline: Sendable {
             switch states[position] {
             case .waits(let earliest):
                 return beginning(of: step).map { Due(action: .begin, step: step, time: max($0, earliest)) }
-            // A restart ends by itself.
             case .lasts(let since):
-                return step.fault.kind == .restart
+                return step.fault.kind.endsByItself
                     ? nil : Due(action: .end, step: step, time: since + max(0, step.seconds))
             case .ended, .over: return nil
             }

@@ -12,6 +12,7 @@ package struct Testbed: Sendable {
     package static let participants = 3_000
 
     package let supervisor: SupervisorClient
+    /// As it was at the start. The workspace knows the nodes and placements after a step has changed them.
     package let topology: ClusterTopology
     /// Runs the supervisor until it is cancelled. `nil` if the cluster ran already.
     private let owner: Task<Void, any Error>?
@@ -31,7 +32,7 @@ package struct Testbed: Sendable {
     /// in this workspace is removed. If the start fails, the logs stay.
     ///
     /// - Parameters:
-    ///   - cpus: how many CPUs each node may use; `nil` = as many as it needs.
+    ///   - cpus: how many CPUs each node may use; `nil` = as the scenario says.
     ///   - program: another version of this program, which the processes run.
     package static func start(
         for scenario: Scenario, in workspace: Workspace, cpus: Double? = nil, gateways: Int = 0,
@@ -39,6 +40,8 @@ package struct Testbed: Sendable {
     ) async throws -> Testbed {
         try await removeEarlier(in: workspace)
         let shape = scenario.cluster ?? Scenario.Cluster()
+        let cpus = cpus ?? shape.cpus
+        if let cpus { try CPULimits.check(cpus: cpus) }
         var plan = try TopologyPlan(
             nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, sites: shape.sites)
         if let latency = shape.latency {

@@ -1,0 +1,94 @@
+import ClearingModel
+import LocalCluster
+import SuanpanClient
+import Text
+
+/// The life of a step that adds, decommissions or rebalances nodes.
+extension Run {
+    /// How many seconds moves may make no progress.
+    private static let stall = 2 * timeout
+
+    func begin(_ change: RunningChange) async throws {
+        changes.append(change)
+        load.setSection(.moves)
+        timeline.begin(change.record.number, at: change.record.begin)
+        try await experiment.progress(.began(change.record))
+    }
+
+    /// Notes the nodes that have come or gone, and finds out which changes are over.
+    func watchChanges() async throws {
+        let open = changes.indices.filter { !changes[$0].isOver }
+        guard !open.isEmpty else { return }
+        // What a process has used is lost when it ends, and nobody knows when a node is dropped.
+        let leaving = open.map { changes[$0].record }.filter { $0.kind == .decommission }.flatMap(\.nodes)
+        if !leaving.isEmpty, clock.now > metered + 1 {
+            metered = clock.now
+            await meter.read(try await supervisor.children().filter { leaving.contains($0.node?.rawValue ?? 0) })
+        }
+        for position in open { try await watchChange(position) }
+        if changes.allSatisfy(\.isOver) { load.setSection(nil) }
+    }
+
+    private func watchChange(_ position: Int) async throws {
+        let (state, number) = (changes[position].state, changes[position].record.number)
+        for node in state.added ?? [] where !record.nodes.contains(where: { $0.id == node.id.rawValue }) {
+            var new = RunRecord.Node(id: node.id.rawValue, city: node.city)
+            new.joined = changes[position].record.begin
+            record.nodes.append(new)
+            changes[position].record.nodes.append(new.id)
+            await followLog(of: node.id)
+        }
+        switch state.end {
+        case (let moment, .success(let moved))?:
+            noteEnd(of: position, at: moment, moved: moved)
+            timeline.finish(number, at: clock.now)
+            try await experiment.progress(.over(evaluated(changes[position])))
+        case (_, .failure(let error))? where state.added == nil:
+            (changes[position].isOver, changes[position].record.failure) = (true, "\(error)")
+            try await experiment.progress(.missed(changes[position].record))
+            try await giveUp(number, "fault \(number) was refused")
+        case (_, .failure(let error))?: try await fail(position, "did not finish: \(error)")
+        case nil where clock.now - clock.seconds(at: max(state.advanced, clock.start)) > Self.stall:
+            await changes[position].cancel()
+            let why = state.progress?.text ?? "the directory does not reply"
+            try await fail(position, "made no progress for \(Int(Self.stall)) s: \(why)")
+        case nil: break
+        }
+    }
+
+    private func noteEnd(of position: Int, at moment: MonotonicTime, moved: Int) {
+        var step = changes[position].record
+        (step.end, step.caughtUp) = (clock.seconds(at: moment), clock.seconds(at: moment))
+        let names = step.nodes.map { NodeID($0) }
+        if !names.isEmpty { step.evidence.append("\(names.named) \(step.kind == .addNode ? "joined" : "left")") }
+        if moved > 0 { step.evidence.append("\(moved.counted("replica")) moved") }
+        for index in record.nodes.indices
+        where step.kind == .decommission && step.nodes.contains(record.nodes[index].id) {
+            record.nodes[index].left = step.end
+        }
+        (changes[position].record, changes[position].end, changes[position].isOver) = (step, moment, true)
+    }
+
+    private func fail(_ position: Int, _ what: String) async throws {
+        let number = changes[position].record.number
+        (changes[position].isOver, changes[position].end) = (true, Clocks.monotonic())
+        if !record.scenario.mayStop { record.failures.append("fault \(number) \(what)") }
+        try await giveUp(number, "fault \(number) did not finish")
+    }
+
+    /// The record, with the longest gap of each shard while replicas moved.
+    func evaluated(_ change: RunningChange) -> RunRecord.Fault {
+        let begin = clock.moment(change.record.begin)
+        guard change.record.failure == nil, let recorded = load.acceptances?.recorded(since: begin) else {
+            return change.record
+        }
+        var record = change.record
+        record.shards = testbed.topology.placements.dropFirst().map(\.shard).map { shard in
+            let gap = recorded.gap(of: shard, from: begin, to: change.end ?? Clocks.monotonic())
+            return RunRecord.Outage(
+                shard: shard.rawValue, hadPayments: usualGaps[shard] != nil,
+                milliseconds: gap.map { max(0, $0 - (usualGaps[shard] ?? 0)) })
+        }
+        return record
+    }
+}

@@ -1,0 +1,8 @@
+# Singles' Day: the load is at its peak, and only now the new machines arrive. Three nodes become six, and no payment
+# may notice it.
+version: 1
+name: growth-at-peak
+cluster: {nodes: 3, shards: 6}
+load: {rate: 10000}
+faults:
+  - {at: 5s, add-node: [Beijing, Shanghai, Shenzhen]}
