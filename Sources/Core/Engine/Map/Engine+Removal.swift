@@ -52,9 +52,9 @@ extension Engine {
             head.index >= max(group.commit, log.checkpoints(of: shard).first?.index ?? .zero), !group.isLeader,
             group.raft.halted == nil
         else { return }
-        // A later membership may have this replica again, and a hole may hide one.
+        // Later entries may make this replica a member again, or it may have acknowledged them. A hole may hide some.
         let agrees = log.term(of: shard, at: head.index) == head.term
-        guard group.raft.membershipIndex <= head.index || !agrees,
+        guard group.raft.lastIndex == head.index || !agrees,
             log.holes(of: shard).allSatisfy({ $0.through < head.index })
         else { return }
         for feed in group.clearing?.feeds.all ?? [] {
@@ -74,7 +74,7 @@ extension Engine {
             if Mutation.active == .removalForgetsLog { state = HardState(term: .zero, vote: nil, commit: state.commit) }
         #endif
         log.appendHardState(state, shard: shard)
-        // It has acknowledged later entries only as no member. They would keep their segments for ever.
+        // Later entries were never committed. They would keep their segments for ever.
         if log.lastIndex(of: shard) > head.index {
             log.appendTruncate(shard: shard, from: head.index.next, term: state.term)
         }
