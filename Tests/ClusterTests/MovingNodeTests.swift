@@ -109,7 +109,8 @@ final class Machines {
         // The admin port needs the loopback address.
         let program = "\"$0\" node --config \"$1\""
         let command =
-            "ip link set lo up && " + (hasServiceManager ? "while :; do \(program); sleep 1; done" : "exec \(program)")
+            "ip link set lo up && "
+            + (hasServiceManager ? "while [ -e \"$1\" ]; do \(program); sleep 1; done" : "exec \(program)")
         let unshare = ["unshare", "--net"] + (hasServiceManager ? ["--pid", "--kill-child", "--mount-proc"] : [])
         let file = "\(cluster.directory)/node-\(node)/node.yaml"
         let child = try cluster.launch(unshare + ["sh", "-c", command, LocalCluster.binary(), file])

@@ -1,11 +1,15 @@
 import Audit
 import ClearingModel
 import LocalCluster
+import ServiceLifecycle
 import SuanpanClient
 
 /// What takes the place of the audit if the disks are on other machines: the cluster is queried for every payment that
 /// it has acknowledged as accepted.
 package struct Confirmation: Codable, Hashable, Sendable {
+    /// The ids of one query. A small one gets its reply even from a slow node between two elections.
+    private static let batch = 256
+
     package var accepted: UInt64 = 0
     /// Those that the cluster does not know as accepted any more.
     package var missing: UInt64 = 0
@@ -18,11 +22,17 @@ package struct Confirmation: Codable, Hashable, Sendable {
         guard let ids = try await onThread({ Auditor.acceptedPayments(in: journal) }) else {
             throw LaunchError.failed("the journal \(journal) cannot be read")
         }
-        let client = try Access.asRegulator(workspace)
+        let client = try Access.asRegulator(workspace, timeout: .seconds(30))
         defer { client.close() }
         // A shard that is unavailable must not hide what the others know.
         for ids in Dictionary(grouping: ids, by: { client.topology.slots.route($0) }).values {
-            add(try? await client.query(ids), of: ids.count)
+            var isAvailable = true
+            for first in stride(from: 0, to: ids.count, by: Self.batch) {
+                let part = Array(ids[first...].prefix(Self.batch))
+                let decisions = isAvailable && !Task.isShuttingDownGracefully ? try? await client.query(part) : nil
+                isAvailable = decisions != nil
+                add(decisions, of: part.count)
+            }
         }
     }
 

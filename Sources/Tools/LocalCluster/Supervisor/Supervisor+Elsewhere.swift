@@ -18,11 +18,13 @@ extension Supervisor {
     /// Makes processes end at once. Their service managers start them again.
     func crash(_ ids: [NodeID]) async throws {
         let nodes = try Nodes(of: workspace)
-        let replies = await Nodes.each(ids) { node throws(NodeError) in try await nodes.send(.crash, to: node) }
+        let replies = await Nodes.each(ids) { node throws(NodeError) in
+            try await nodes.send(.crash, to: node, within: .seconds(3))
+        }
         for node in ids {
             guard case .failure(let error) = replies[node] else { continue }
             if case .lost = error { continue }
-            throw LaunchError.failed("node \(node) did not crash: \(error)")
+            throw LaunchError.failed("node \(node) has not confirmed its crash: \(error)")
         }
     }
 }
