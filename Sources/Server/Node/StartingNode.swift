@@ -61,8 +61,8 @@ final class StartingNode: NodeStage {
         if let failure = effects.fatal { return ports.end(.failed(failure)) }
         // The engine must not get a completion that it has not asked for.
         guard diskOperations == 0, let (replica, map) = newcomer.result else { return }
-        // Not `abort`: `cluster init` waits for its reply.
-        for connection in open.values { connection.close() }
+        // Not `abort`: `cluster init` waits for its reply. Handshakes may finish, or peers would log a warning.
+        for connection in connections.values { connection.close() }
         next.take()?(replica, map)
     }
 
@@ -95,6 +95,7 @@ final class StartingNode: NodeStage {
 
     func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity) {
         _ = limits.end(connection)
+        guard next != nil else { return connection.abort() }
         let authority = peer.authority(in: ports.cluster)
         guard !authority.isEmpty else {
             ports.log.write(.unknownCertificate, ["from": "\(connection.remoteAddress)", "uris": "\(peer)"])

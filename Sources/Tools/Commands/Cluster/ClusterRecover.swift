@@ -12,8 +12,8 @@ struct ClusterRecover: AsyncParsableCommand {
         discussion: """
             Without --accept-loss it changes nothing: it shows from which replica each shard would recover. With \
             --accept-loss, payments that only the lost disks had are gone, even if they were acknowledged. What they \
-            have credited to participants of other shards is reversed. The lost nodes then start on empty disks, and are \
-            refilled.
+            have credited to participants of other shards is reversed. The lost nodes then start on empty \
+            disks, and are refilled.
 
             With --credits it only restarts the halted credit streams that 'suanpan cluster status' shows.
 

@@ -72,7 +72,7 @@ extension Workspace {
         }.filter { $0.map.topology.cluster.description == state.cluster }.sorted { $0.map.number > $1.map.number }
     }
 
-    /// Nodes with new addresses would not find each other, and so could not agree on a new map. It goes into their files.
+    /// Nodes with new addresses would not find each other, to agree on a new map. So it goes into their files.
     private func readdressMaps(_ topology: ClusterTopology) throws(LaunchError) {
         let stored = try storedMaps()
         guard let newest = stored.first?.map else { return }
