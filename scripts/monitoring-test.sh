@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks the files that `suanpan cluster generate` writes for Prometheus and Grafana. First promtool reads them, and
 # tries every alert with the series of monitoring-test.yml. Then a Prometheus watches a healthy cluster, and no alert
-# may fire. Then this cluster and three others break, and the alerts must notice it. All of it takes about 2.5 minutes on
+# may fire. Then this cluster and three others break, and the alerts must notice it. All of it takes about 3 minutes on
 # two cores.
 #
 # LedgerImbalance, ReplicaStateMismatch, IdDecidedTwice and EventLoopStall are tried only with the series: on a real

@@ -173,17 +173,23 @@ function openDialog(path, offer) {
   part('dialog-note').textContent = offer.note ?? '';
   part('choices').replaceChildren(...choices);
   part('confirm').classList.toggle('main', offer.isHarmless ?? false);
+  choose(null, 'Confirm');
   part('dialog').showModal();
-  part('choices').querySelector('input:enabled').click();
+  // No node is chosen for a decommission in advance: a held Enter key would confirm it.
+  if (offer.isHarmless !== false) part('choices').querySelector('input:enabled').click();
 }
 
-/** Previews the effects of a choice. Only then can the user confirm it. */
-async function preview(chosen, words) {
+function choose(chosen, words) {
   command = chosen;
   part('confirm').textContent = words;
   part('confirm').disabled = true;
   part('preview').replaceChildren();
   part('dialog-refused').textContent = '';
+}
+
+/** Previews the effects of a choice. Only then can the user confirm it. */
+async function preview(chosen, words) {
+  choose(chosen, words);
   try {
     const {effects} = await (await request(`${chosen.path}/plan`, 'POST', chosen.body)).json();
     // The user may have made another choice meanwhile.

@@ -31,7 +31,7 @@ struct ShardTable {
             <tr><th>shard</th>\(names)<th title='The last failover time of the shard'>failover</th></tr>
             \(groups.map(row))</table></div>
             <p class='soft keys'><i class='leader'></i> leader <i class='follower'></i> follower \
-            <i class='learner'></i> learner <i class='not-voting'></i> not voting <i class='down'></i> node down</p>
+            <i class='learner'></i> learner <i class='not-voting'></i> not voting <i class='down'></i> down</p>
 
             """
     }
