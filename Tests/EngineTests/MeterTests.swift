@@ -41,7 +41,7 @@ struct MeterTests {
         _ = try scenario.pay(1...3)
         #expect(scenario.edit(.add([cluster.addMachine()], rebalance: false))?.result == .done)
         try cluster.require(cluster.census?.reports.count == 4)
-        #expect(scenario.edit(.decommission([NodeID(3)]))?.result == .done)
+        #expect(scenario.edit(.decommission([NodeID(1)]))?.result == .done)
         // The learner stores nothing for now.
         let learner = cluster.machine(NodeID(4))
         try cluster.require(learner.engine?.inspectedGroups == 1)
@@ -52,15 +52,15 @@ struct MeterTests {
         #expect(own.isSuperset(of: ["suanpan_replicas_wanted 1", "suanpan_replicas_held 1"]))
         #expect(own.contains(#"suanpan_shard_learner{shard="\#(shard)"} 1"#))
         #expect(own.contains(#"suanpan_shard_not_voting{shard="\#(shard)"} 0"#))
-        #expect(own.contains(#"suanpan_node_state{member="3",state="leaving"} 1"#))
+        #expect(own.contains(#"suanpan_node_state{member="1",state="leaving"} 1"#))
         let all = try (1...4).flatMap { try samples(of: $0, in: cluster) }
         #expect(all.count { $0.hasPrefix(#"suanpan_move_progress_ratio{shard="\#(shard)",member="4"} "#) } == 1)
 
         cluster.releaseDisk(learner)
-        try cluster.require(cluster.machine(NodeID(3)).engine?.isDropped == true, within: 30_000)
+        try cluster.require(cluster.machine(NodeID(1)).engine?.isDropped == true, within: 30_000)
         cluster.run(milliseconds: 100)
-        #expect(try samples(of: 3, in: cluster).allSatisfy { !$0.contains("{shard=") })
-        #expect(try samples(of: 4, in: cluster).contains(#"suanpan_node_state{member="3",state="dropped"} 1"#))
+        #expect(try samples(of: 1, in: cluster).allSatisfy { !$0.contains("{shard=") })
+        #expect(try samples(of: 4, in: cluster).contains(#"suanpan_node_state{member="1",state="dropped"} 1"#))
     }
 
     @Test("name a dead node that no other can replace")

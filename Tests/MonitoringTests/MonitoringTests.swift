@@ -104,11 +104,11 @@ struct MonitoringTests {
         }
     }
 
-    /// `suanpan cluster` cannot start them, and does not know their state.
+    /// `suanpan cluster` cannot start them.
     @Test func nodesOnOtherMachinesAreStartedThere() {
         let text = Self.alerts(dir: "", isHere: false)
         #expect(text.contains("systemctl restart suanpan-node@{{ $labels.node }}"))
-        #expect(!text.contains("cluster restart") && !text.contains("cluster status"))
+        #expect(!text.contains("cluster restart"))
         #expect(!Self.alerts.contains("systemctl"))
     }
 

@@ -120,9 +120,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "In shard {{ $labels.shard }}, the table of {{ $labels.table }} is nearly or completely full."
-          remedy: "<%#isHere%>See what it refuses, and what to do: suanpan cluster
-            status<%dir%><%/isHere%><%^isHere%>See what to do, on the leader's machine: curl
-            127.0.0.1:ADMIN/status<%/isHere%>"
+          remedy: "See what it refuses, and what to do: suanpan cluster status<%dir%>"
           runbook: "docs/operating/runbook.md#money-cannot-move"
       # a shard has no leader
       - alert: SuanpanNoLeader
@@ -135,9 +133,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Shard {{ $labels.shard }} has no leader. Its payments wait."
-          remedy: "<%#isHere%>Start the stopped nodes. This command names them: suanpan cluster
-            status<%dir%><%/isHere%><%^isHere%>Start the nodes that are down. The alert SuanpanNodeDown names them, and
-            the command for each.<%/isHere%>"
+          remedy: "Start the stopped nodes. This command names them: suanpan cluster status<%dir%>"
           runbook: "docs/operating/runbook.md#a-shard-has-no-leader"
       # the cluster sheds load
       - alert: SuanpanOverloaded
@@ -208,8 +204,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} is not voting in {{ $value }} shards. They tolerate fewer failures."
-          remedy: "<%#isHere%>See why, and what to do: suanpan cluster status<%dir%><%/isHere%><%^isHere%>See why, on
-            its machine: curl 127.0.0.1:ADMIN/status (ADMIN is its adminPort)<%/isHere%>"
+          remedy: "See why, and what to do: suanpan cluster status<%dir%>"
           runbook: "docs/reference/metrics.md#alerts"
       # a clock is off by over 0.25 s, or jumped
       - alert: SuanpanClockSkew
@@ -287,9 +282,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} lacks old entries or runs, and no other node sends them."
-          remedy: "<%#isHere%>Start the stopped nodes. This command names them: suanpan cluster
-            status<%dir%><%/isHere%><%^isHere%>Start the nodes that are down. The alert SuanpanNodeDown names them, and
-            the command for each.<%/isHere%>"
+          remedy: "Start the stopped nodes. This command names them: suanpan cluster status<%dir%>"
           runbook: "docs/operating/runbook.md#a-node-is-stopped"
       # the alerts are for another version
       - alert: SuanpanVersionMismatch
