@@ -147,6 +147,21 @@ struct MapTests {
         #expect(publisher.node >= 3 && publisher.next == Ordinal(9) && world.refusedFeeds.isEmpty)
     }
 
+    @Test("and sends no payment to a node of another founding")
+    func otherFounding() throws {
+        var world = small(isLazy: true)
+        world.lead(1, 0)
+        world.submit(1)
+        world.step(50)
+        try #require(world.isAccepted(1) && world.cluster.nodes[1].submits == 0)
+        world.cluster.nodes[1].founding = 2
+        world.lead(1, 1)
+        world.submit(2)
+        world.step(200)
+        #expect(!world.isAccepted(2) && world.cluster.nodes[1].submits == 0)
+        #expect(world.refusedConnections.first?.message.contains("another founding") == true)
+    }
+
     @Test("and sends a newcomer only the requests that name it")
     func newcomer() throws {
         var world = small(isLazy: true)

@@ -10,6 +10,7 @@ final class ScriptedCluster {
         var isUp = true
         var hasOtherTopology = false
         var isNewcomer = false
+        var founding: UInt64 = 1
         /// `nil` = the cluster's.
         var map: ClusterMap?
         /// Reads and sends nothing; its connections stay open.
@@ -122,10 +123,14 @@ final class ScriptedCluster {
         case .hello:
             let number = (nodes[node].map ?? map).number
             let replica = ReplicaID(topology.nodes[node].id.rawValue)
+            let digest = TopologyDigest(map.fixed, founding: nodes[node].founding)
             reply(connection, at: node) {
-                Hello(cluster: topology.cluster, side: .node, replica: replica, name: "scripted", mapNumber: number)
-                    .encode(
-                        request: 0, into: &$0)
+                Hello(
+                    cluster: topology.cluster, side: .node, replica: replica, name: "scripted", mapNumber: number,
+                    digest: digest
+                )
+                .encode(
+                    request: 0, into: &$0)
             }
         case .submit:
             guard let submit = try? Submit.decode(body) else { preconditionFailure("a submit that cannot be read") }

@@ -67,10 +67,15 @@ extension ClientCore {
                 "node \(hello.replica?.description ?? "?") of cluster \(hello.cluster) replied instead of node \(node)"
             refusal = Refusal(.wrongCluster, message: message)
         }
+        if refusal == nil, let digest = hello.digest, digest != foundingDigest ?? digest {
+            let message = "node \(node) belongs to another founding of this cluster, which does not know its payments"
+            refusal = Refusal(.wrongCluster, message: message)
+        }
         if let refusal {
             out.actions.append(.connectionRefused(ConnectionID(UInt32(connection)), refusal))
             return fail(connection)
         }
+        foundingDigest = foundingDigest ?? hello.digest
         connections[connection].phase = .ready
         connections[connection].failures = 0
         connections[connection].turnedAwayAt = nil

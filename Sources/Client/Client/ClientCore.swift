@@ -27,6 +27,8 @@ package struct ClientCore {
     let topologyDigest: TopologyDigest
     var slab: PendingSlab
     var wheel: TimerWheel
+    /// The digest in the first hello of a node. A cluster that was founded again would decide a retry a second time.
+    var foundingDigest: TopologyDigest?
     var watch: MapWatch
     /// One for each shard, then one for each node.
     var routes: [Route]

@@ -176,9 +176,9 @@ extension Engine {
 
     private func sendHello(_ connection: Connection, as side: Hello.Side) {
         let cluster = configuration.topology.cluster
-        let digest = side == .peer ? topologyDigest : nil
         let hello = Hello(
-            cluster: cluster, side: side, replica: me, name: "suanpan node \(me)", mapNumber: map.number, digest: digest
+            cluster: cluster, side: side, replica: me, name: "suanpan node \(me)", mapNumber: map.number,
+            digest: topologyDigest
         )
         send(hello, to: ReplyAddress(connection: connection.id, request: 0))
     }
