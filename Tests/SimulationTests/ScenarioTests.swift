@@ -128,14 +128,13 @@ struct ScenarioTests {
                 Fault(kind: .split, at: 11, lasts: 1, seed: seed),
             ], seed: seed)
         expectValid(story)
-        let replaced = story.lines(.replicaReplaced)
-        // One a shard, and the directory's; a leader that falls right after the last step tells nobody.
-        #expect((1...5).contains(replaced.count))
+        let replaced = story.lines(.learnerPromoted)
+        #expect(Set(replaced.map(\.shard)).count == 5)
         // Elections between the step that takes the old replica out and the one that lets the new one vote.
-        let steps = (story.lines(.membership) + story.lines(.membershipChangeDeferred)).sorted { $0.at < $1.at }
+        let steps = story.lines(.membership)
         let elections = story.lines(.leader).filter { election in
             guard let begun = steps.first(where: { $0.shard == election.shard }),
-                let ended = replaced.first(where: { $0.shard == election.shard })
+                let ended = replaced.last(where: { $0.shard == election.shard })
             else { return false }
             return (begun.at...ended.at).contains(election.at)
         }
@@ -217,7 +216,7 @@ struct ScenarioTests {
         expectValid(story)
         let node = story.lines("wiped").first?.node ?? 0
         let old = "\(node).1"
-        let (replaced, members) = (story.lines(.replicaReplaced), story.lines(.membership))
+        let (replaced, members) = (story.lines(.learnerPromoted), story.lines(.membership))
         #expect(replaced.count == 5 && replaced.allSatisfy { $0["replica"] == "\(node).2" })
         // From the first step on the old replica is a member of nothing.
         #expect(!members.isEmpty && members.allSatisfy { !$0.text.contains(old) })

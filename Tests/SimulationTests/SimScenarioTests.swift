@@ -44,6 +44,20 @@ struct SimScenarioTests {
         #expect(without.status == 0 && without.text.contains(", kill 0,"), "\(without.text)")
     }
 
+    @Test("adds nodes, rebalances and decommissions")
+    func growth() throws {
+        let faults = """
+              - {at: 5s, add-node: {city: Beijing, count: 2, rebalance: false}}
+              - {after: 1, rebalance: all}
+              - {after: 2, decommission: 4}
+              - {after: 3, kill: 5, for: 1s}
+
+            """
+        let run = try run("cluster: {nodes: 3, shards: 2}\nfaults:\n" + faults)
+        #expect(run.status == 0 && !run.text.contains("found nothing to break"), "\(run.text)")
+        #expect(run.text.contains("nodeAdmitted 2,") && !run.text.contains("nodeDropped 0"), "\(run.text)")
+    }
+
     @Test("names a fault that cannot be simulated")
     func impossible() throws {
         let run = try run(

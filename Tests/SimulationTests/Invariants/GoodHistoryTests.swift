@@ -11,9 +11,8 @@ struct GoodHistoryTests {
     /// answers.
     private static let unused = [
         "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly", "SettledOnce",
-        "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "EqualRuns", "RefundsWithinPayment",
-        "PaidOnce",
-        "BillPaidOnce",
+        "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "EqualRuns", "KeptEntries",
+        "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
     ]
 
     private func expectValid(
@@ -87,11 +86,6 @@ struct GoodHistoryTests {
         cluster.kill(victim.node)
         cluster.wipe(victim.node)
         cluster.start(victim.node)
-        for shard in cluster.topology.placements.map(\.shard) {
-            cluster.expect(cluster.leader(of: shard) != nil)
-            payments.scenario.operate(.replaceReplica(shard: shard, with: victim.replica), shard: shard)
-            cluster.run(milliseconds: 1_500)
-        }
         cluster.run(milliseconds: 8_000)
         for number in UInt64(81)...120 {
             payments.decide(payments.payment(number, from: Int(number % 6), to: Int(6 + number % 6), amount: number))

@@ -1,0 +1,64 @@
+import ClearingModel
+import Simulation
+import Testing
+
+@Suite("A simulated cluster whose nodes come and go")
+struct GrowthTests {
+    private func run(
+        _ faults: [PlannedFault], seed: UInt64 = 1, seconds: Int = 8, _ adjust: (inout WorldParameters) -> Void = { _ in }
+    ) -> Story {
+        var parameters = WorldParameters(seed: seed)
+        (parameters.spares, parameters.shards, parameters.rate, parameters.seconds) = (3, 2, 40, seconds)
+        parameters.scenario = faults
+        adjust(&parameters)
+        let story = Story(World(parameters: parameters))
+        #expect(story.result.violation == nil, "\(story.result.latest.joined(separator: "\n"))")
+        #expect(story.result.verdict == .valid && story.result.idle.isEmpty)
+        return story
+    }
+
+    private func fault(_ kind: FaultKind, seed: UInt64 = 1, lasts: UInt64 = 1_000_000) -> PlannedFault {
+        PlannedFault(number: 1, kind: kind, at: 1_000_000, lasts: lasts, node: 0, seed: seed)
+    }
+
+    @Test("is founded although the command and the nodes crash", arguments: UInt64(1)...3)
+    func founding(seed: UInt64) {
+        let story = run([], seed: seed, seconds: 1) { ($0.nodes, $0.interruptsFounding) = (5, true) }
+        #expect(!(story.lines("crash at ") + story.lines("founding interrupted")).isEmpty)
+        #expect(Set(story.lines("runs as ").map(\.text)) == Set((1...5).map { "runs as \($0).1" }))
+    }
+
+    @Test("moves from three nodes to three others, and takes a dropped id back")
+    func replacesAllNodes() {
+        func nodes(_ ids: ClosedRange<UInt32>) -> FaultAim { FaultAim(.these(ids.map { NodeID($0) })) }
+        let faults = [
+            PlannedFault(number: 1, kind: .addNode, at: 1_000_000, lasts: 0, aim: nodes(4...6)),
+            PlannedFault(number: 2, kind: .decommission, at: 0, after: 1, lasts: 0, aim: nodes(1...3)),
+            PlannedFault(number: 3, kind: .comeBack, at: 15_000_000, lasts: 0, node: 0),
+        ]
+        let story = run(faults, seconds: 20) { $0.mayLoseNodes = false }
+        #expect(Set(story.lines(.nodeDropped).map(\.node)) == [1, 2, 3])
+        #expect(story.lines(.replicaRemoved).count >= 9 && story.lines("edit done: add").count == 2)
+        #expect(story.result.coverage.rows.contains { $0.invariant == "KeptEntries" && $0.checks >= 9 })
+    }
+
+    @Test("replaces a node that is dead for good")
+    func death() throws {
+        let story = run([fault(.death)])
+        let dead = try #require(story.lines("dead for good").first).node
+        #expect(story.lines(.mapPlanned).count { $0.text.contains("from node \(dead) ") } == 3)
+    }
+
+    @Test("admits nobody while all disks are unmounted")
+    func allUnmounted() {
+        // The first draw of the fault chooses all nodes.
+        let story = run([fault(.unmount, seed: SeededRandom.seeds(1) { $0.below(3) == 0 }[0], lasts: 3_000_000)])
+        #expect(story.lines("disk mounted again").count == 3 && story.lines(.nodeAdmitted).isEmpty)
+    }
+
+    @Test("goes on when a disk comes back that was replaced")
+    func oneUnmounted() {
+        let story = run([fault(.unmount, seed: SeededRandom.seeds(1) { $0.below(3) != 0 }[0], lasts: 4_000_000)])
+        #expect(story.lines("runs as ").suffix(3).map(\.text.last) == ["2", "1", "3"])
+    }
+}
