@@ -175,4 +175,18 @@ struct MapTests {
         #expect(world.cluster.publisher(of: ShardID(1))?.node == 1)
         #expect(world.calls.first?.result.reply(as: FoundReply.self)?.state == .empty)
     }
+
+    @Test("and notices that a newcomer has joined, although its connection never ended")
+    func silentNewcomer() {
+        var world = small(isLazy: true)
+        world.cluster.nodes[0].isNewcomer = true
+        call(FoundRequest(.inspect, to: NodeID(1)), &world)
+        world.step(50)
+        world.cluster.nodes[0].isNewcomer = false
+        world.lead(1, 0)
+        world.step(2_100)
+        world.submit(1)
+        world.step(200)
+        #expect(world.isAccepted(1))
+    }
 }

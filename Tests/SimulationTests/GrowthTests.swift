@@ -5,7 +5,8 @@ import Testing
 @Suite("A simulated cluster whose nodes come and go")
 struct GrowthTests {
     private func run(
-        _ faults: [PlannedFault], seed: UInt64 = 1, seconds: Int = 8, _ adjust: (inout WorldParameters) -> Void = { _ in }
+        _ faults: [PlannedFault], seed: UInt64 = 1, seconds: Int = 8,
+        _ adjust: (inout WorldParameters) -> Void = { _ in }
     ) -> Story {
         var parameters = WorldParameters(seed: seed)
         (parameters.spares, parameters.shards, parameters.rate, parameters.seconds) = (3, 2, 40, seconds)

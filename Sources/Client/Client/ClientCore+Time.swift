@@ -76,8 +76,14 @@ extension ClientCore {
             case .handshaking:
                 if now - connections[index].lastProgress > configuration.giveUpSilent { drop(index, now, &out) }
             case .ready, .draining:
-                guard connections[index].inflight > 0 || connections[index].isSuspect else { continue }
                 let silent = now - connections[index].lastProgress
+                guard connections[index].inflight > 0 || connections[index].isSuspect else {
+                    // A newcomer gets no requests. So only a new hello shows that it has joined after a power cut.
+                    if silent > configuration.giveUpSilent, nodes[connections[index].node].isNewcomer {
+                        drop(index, now, &out)
+                    }
+                    continue
+                }
                 let timeout = configuration.silence + nodes[connections[index].node].distance
                 if silent > configuration.giveUpSilent {
                     drop(index, now, &out)
