@@ -56,6 +56,7 @@ struct MeterTests {
         let all = try (1...4).flatMap { try samples(of: $0, in: cluster) }
         #expect(all.count { $0.hasPrefix(#"suanpan_move_progress_ratio{shard="\#(shard)",member="4"} "#) } == 1)
 
+        learner.holdsDisk = false
         cluster.releaseDisk(learner)
         try cluster.require(cluster.machine(NodeID(1)).engine?.isDropped == true, within: 30_000)
         cluster.run(milliseconds: 100)
