@@ -62,6 +62,10 @@ extension RealProcesses {
                 LocalCluster.binary(), "node", "--config", "\(cluster.directory)/node-\(node)/node.yaml",
             ])
         }
+        // On one machine, they would all want the same port for their metrics.
+        for file in (1...3).map({ "node-\($0)/node.yaml" }) {
+            try cluster.put(file, cluster.text(file).replacing(/metrics: .*\n/, with: ""))
+        }
         let founders = try (1...3).map(start)
         try cluster.mustRun(["cluster", "init"])
         for founder in founders { founder.end() }

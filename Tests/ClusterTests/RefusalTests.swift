@@ -29,7 +29,7 @@ extension RealProcesses {
             #expect(taken.code == 78 && taken.error.contains("\(port.address):\(port.port)"), "\(taken)")
         }
         let alone = try node("\(cluster.directory)/node-2/node.yaml")
-        #expect(alone.code == 1 && alone.error.contains("\(ports[0].address):\(ports[0].port)"), "\(alone)")
+        #expect(alone.code == 1 && alone.error.contains("port \(ports[0].port) of \(ports[0].address)"), "\(alone)")
         withExtendedLifetime(blockers) {}
         #expect(cluster.processes.isEmpty)
     }
