@@ -94,7 +94,9 @@ struct GrowthTests {
         }
         var replies: Nodes.Replies<NodeStatus> = [:]
         for (node, part) in members {
-            var report = NodeStatus.sample(node)
+            var report = NodeStatus(
+                cluster: topology.cluster, replica: ReplicaID(node: NodeID(node), incarnation: .first), groups: [])
+            report.ready = true
             report.shards = topology.placements.map { placement in
                 var shard = NodeStatus.Shard(
                     GroupStatus(

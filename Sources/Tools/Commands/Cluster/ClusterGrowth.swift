@@ -127,6 +127,7 @@ struct GrowthOptions: ParsableArguments {
         var report = GrowthReport(plan)
         guard !dryRun else { return output.render(report, text: report.preview + "dry run: nothing was changed") }
         if !report.preview.isEmpty { (output.json ? Terminal.note : Terminal.out)(report.preview) }
+        let supervised = try workspace.supervision()?.children.compactMap(\.node) ?? []
         let began = ContinuousClock.now
         do {
             let end = try await untilInterrupted {
@@ -139,7 +140,7 @@ struct GrowthOptions: ParsableArguments {
             Terminal.note(advice(after: plan))
             throw CancellationError()
         }
-        output.render(report, text: report.result(of: plan, in: workspace))
+        output.render(report, text: report.result(of: plan, in: workspace, supervised: supervised))
     }
 
     private func watch(_ plan: GrowthPlan, with editor: MapEditor) async throws -> ClusterMap {

@@ -99,16 +99,16 @@ struct GrowthReport: Encodable {
         return text + "\n\(wasUnderWay ? "under way: " : "")\(sum)\n" + warnings
     }
 
-    func result(of plan: GrowthPlan, in workspace: Workspace) -> String {
+    /// - Parameter supervised: the nodes whose processes the supervisor had before.
+    func result(of plan: GrowthPlan, in workspace: Workspace, supervised: [NodeID]) -> String {
         let time = "after \(Int(seconds ?? 0).timeText)"
         switch plan.change {
         case .add(_, let rebalance):
             let spares = "\nno replica has moved: 'suanpan cluster rebalance\(workspace.flag)' moves some"
             return "added: \(plan.added.map(\.id).named), \(time)" + (rebalance ? "" : spares)
         case .decommission(let ids):
-            let isHere = (try? workspace.isElsewhere()) == false
             let rest = ids.map { id in
-                isHere
+                supervised.contains(id)
                     ? "node \(id) is stopped. Its data stays in \(workspace.dataDirectory(id)), and may be removed"
                     : "node \(id) may be switched off. Its data directory stays, and may be removed"
             }

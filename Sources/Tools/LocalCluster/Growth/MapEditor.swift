@@ -189,8 +189,7 @@ package struct MapEditor: Sendable {
     /// - Returns: the last census.
     @discardableResult
     package func watch(_ plan: GrowthPlan, report: (GrowthProgress) -> Void = { _ in }) async throws -> Census {
-        let began = ContinuousClock.now
-        var first: GrowthProgress?
+        var first: (progress: GrowthProgress, at: ContinuousClock.Instant)?
         while true {
             do {
                 let census = try await client.send(CensusRequest())
@@ -198,8 +197,8 @@ package struct MapEditor: Sendable {
                 // A new leader of the directory may have an older map for a moment.
                 if census.map.edits >= plan.before.edits + (plan.isUnderWay ? 0 : 1) {
                     if try plan.isFinished(in: census) { return try await finish(plan, census) }
-                    var now = GrowthProgress(census, since: first.map { ($0, .now - began) })
-                    if now.blockers.isEmpty { first = first ?? now }
+                    var now = GrowthProgress(census, since: first.map { ($0.progress, .now - $0.at) })
+                    if now.blockers.isEmpty { first = first ?? (now, .now) }
                     if let absent = plan.added.first(where: { census.report(of: $0.id) == nil }) {
                         (now.blockers, now.secondsLeft) = (["node \(absent.id) has not joined yet"], nil)
                     }

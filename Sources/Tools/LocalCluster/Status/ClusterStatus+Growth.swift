@@ -4,6 +4,12 @@ import Text
 import Wire
 
 extension ClusterStatus {
+    /// Whether a handover or a move may be all that is wrong.
+    var mayBeBetweenSteps: Bool {
+        guard nodes.allSatisfy({ $0.state != .stopped && $0.state != .paused }) else { return false }
+        return !leaderless.isEmpty || changes?.progress.movesLeft ?? 0 > 0 && !isOperational
+    }
+
     /// The replicas that move, and the nodes that go, as the directory's leader knows them.
     package struct Changes: Codable, Hashable, Sendable {
         package struct Move: Codable, Hashable, Sendable {

@@ -22,14 +22,17 @@ extension Workspace {
     /// Like `survey`. Also requests the moves, and inspects the disks and certificates of nodes that are not in sync.
     package func status(_ topology: ClusterTopology? = nil) async throws -> ClusterStatus {
         let known = try state()
-        var status = try await survey(topology)
-        // The nodes reply at slightly different times, so a handover during a move can look like a lack of leaders.
-        for _ in 0..<2 where !status.leaderless.isEmpty && status.nodes.allSatisfy({ $0.state == .running }) {
-            try await Task.sleep(for: .milliseconds(100))
-            status = try await survey(topology)
-        }
-        if let leader = status.directory.leader {
+        func look() async throws -> ClusterStatus {
+            var status = try await survey(topology)
+            guard let leader = status.directory.leader else { return status }
             status.changes = try await Nodes(of: self, topology).census(of: NodeID(leader)).flatMap { .init($0) }
+            return status
+        }
+        var status = try await look()
+        // The nodes reply at slightly different times, so a step of a move can look like a failure.
+        for _ in 0..<2 where status.mayBeBetweenSteps {
+            try await Task.sleep(for: .milliseconds(100))
+            status = try await look()
         }
         for (index, node) in status.nodes.enumerated() where node.state != .running && status.isElsewhere != true {
             guard let entry = known.node(NodeID(node.id)) else { continue }
