@@ -19,8 +19,8 @@ package struct Benchmark: Sendable {
     /// With less, the report warns.
     static let fullSeconds = 20.0
     static let fullKills = 10
-    /// Payments per second while nodes change between two measurements of the capacity.
-    private static let lightRate = 1_000
+    /// The load while nodes change between two measurements of the capacity, as a part of the first.
+    private static let lightPart = 0.01
     /// What a payment takes on disk: in three logs, checkpoints and the journal, with a reserve.
     private static let bytesPerPayment: UInt64 = 680
 
@@ -67,9 +67,10 @@ package struct Benchmark: Sendable {
     private func compareCapacity(_ scenario: Scenario, on testbed: Testbed) async throws -> RunRecord {
         var (full, light) = (scenario, scenario)
         full.steps = []
-        (light.load.rate, light.load.seconds, light.load.warmUp) = (Self.lightRate, nil, 0)
         let first = try await measure(full, on: testbed, isLast: false)
         log("  \(first.nodes.count.counted("node")): \(Int(first.load.acceptedPerSecond)) TPS")
+        let rate = max(1, Int(first.load.acceptedPerSecond * Self.lightPart))
+        (light.load.rate, light.load.seconds, light.load.warmUp) = (rate, nil, 0)
         let steps = try await measure(light, on: testbed, isLast: false)
         if let why = steps.faults.compactMap(\.failure).first ?? steps.lastingOutage ?? steps.failures.first {
             throw LaunchError.failed("the nodes did not change: \(why)")

@@ -72,6 +72,7 @@ extension Run {
     private func fail(_ position: Int, _ what: String) async throws {
         let number = changes[position].record.number
         (changes[position].isOver, changes[position].end) = (true, Clocks.monotonic())
+        changes[position].record.evidence.append("map changed")
         if !record.scenario.mayStop { record.failures.append("fault \(number) \(what)") }
         try await giveUp(number, "fault \(number) did not finish")
     }
