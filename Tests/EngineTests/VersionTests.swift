@@ -16,7 +16,7 @@ struct VersionTests {
         cluster.settle()
         let refusal = try #require(client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && client.connection == nil)
-        #expect(refusal.message.contains("protocol version 4, and the other one version 1"), "\(refusal)")
+        #expect(refusal.message.contains("protocol version 5, and the other one version 1"), "\(refusal)")
     }
 
     @Test("a node that writes other entries is refused, with the reason")
