@@ -16,7 +16,7 @@ struct FaultTests {
             .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
         let state = ClusterState(
             cluster: "", nodes: topology.nodes.map { ClusterState.Node($0) }, allowFaults: true, participants: 0)
-        return try faults.map { try ActiveFault($0, in: .of(state, topology, nil, reports: [])) }
+        return try faults.map { try ActiveFault($0, in: .of(state, topology, nil, replies: [:])) }
     }
 
     /// The nodes from which a node receives nothing, and those that receive nothing from it.

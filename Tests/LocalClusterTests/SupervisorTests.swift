@@ -118,7 +118,8 @@ import Testing
 
     @Test func aNodeThatWasGivenUpDoesNotStartWithItsOldData() async throws {
         try await workspace.create(StandInCluster.new())
-        try workspace.markLost([NodeID(2)])
+        try cluster.pretendFounded()
+        try workspace.update { $0.update(NodeID(2)) { $0.lostIncarnation = .first } }
         #expect(try workspace.stoppedWithData() == [NodeID(1), NodeID(3)])
         try await cluster.run { supervisor in
             await #expect(throws: LaunchError.self) { try await supervisor.restart([NodeID(2)]) }

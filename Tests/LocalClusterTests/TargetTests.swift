@@ -26,7 +26,7 @@ struct TargetTests {
             .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
         let state = ClusterState(
             cluster: "", nodes: topology.nodes.map { ClusterState.Node($0) }, allowFaults: false, participants: 0)
-        let status = ClusterStatus.of(state, topology, nil, reports: [])
+        let status = ClusterStatus.of(state, topology, nil, replies: [:])
         func nodes(_ text: String) throws -> [UInt32] {
             try #require(Target(text)).nodes(in: status).map(\.rawValue)
         }

@@ -131,9 +131,9 @@ struct WorkspaceTests {
         try await create()
         try cluster.pretendFounded()
         try workspace.update { $0.update(three) { $0.lostIncarnation = .first } }
-        try await cluster.run { [cluster] _ in #expect(try cluster.running() == [1, 2]) }
+        try await cluster.run { [cluster] _ throws in #expect(try cluster.running() == [1, 2]) }
         try FileManager.default.removeItem(atPath: workspace.dataDirectory(three))
-        try await cluster.run { [cluster] _ in #expect(try cluster.running() == [1, 2, 3]) }
+        try await cluster.run { [cluster] _ throws in #expect(try cluster.running() == [1, 2, 3]) }
     }
 
     @Test func noCluster() async {
