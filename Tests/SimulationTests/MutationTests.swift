@@ -69,8 +69,8 @@ struct MutationTests {
         KnownBug(mutation: "noFactFromMemory", seed: 1, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "closedDayDropsUnsealedSlots", seed: 12, foundBy: ["AcknowledgedOutcomes"]),
         KnownBug(mutation: "promoteBeforeBackfill", seed: 1, foundBy: ["KeptEntries"]),
-        KnownBug(mutation: "removalForgetsLog", seed: 1, foundBy: ["ElectionSafety"]),
-        KnownBug(mutation: "balanceWithoutGain", seed: 1, foundBy: ["MapConverges"]),
+        KnownBug(mutation: "removalForgetsLog", seed: 2, foundBy: ["ElectionSafety"]),
+        KnownBug(mutation: "balanceWithoutGain", seed: 24, foundBy: ["MapConverges"]),
     ]
 
     /// A change of the world moves the seed: the search begins at the one written down, which saves time, and goes on

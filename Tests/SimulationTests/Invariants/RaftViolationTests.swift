@@ -178,6 +178,7 @@ struct RaftViolationTests {
             ("MembershipAfterCommit", "of an earlier term", true, false, [1, 2]),
             ("MembershipSteps", "is not committed", false, true, [1, 2]),
             ("MembershipSteps", "from voters", false, false, [1]),
+            ("KeptEntries", "of 3 replicas", false, false, [1, 2]),
         ] as [(String, String, Bool, Bool, [UInt32])] {
             let history = try ForgedHistory()
             let group = history.group(history.leader)
@@ -185,6 +186,7 @@ struct RaftViolationTests {
             func change(at index: LogIndex, to voters: [UInt32]) {
                 history.show(history.leader) { engine in
                     engine.members = Membership(voters: voters.map { ReplicaID($0) })
+                    if hasOpenChange { engine.changeMap = { $0.topology.placements[1].nodes.removeLast() } }
                     for entry in [next, next.next] { engine.terms[entry] = .some(group.raft.term) }
                     if isEarly { engine.terms[group.raft.commit] = .some(Term(0)) }
                     engine.change = {
@@ -320,6 +322,7 @@ struct RaftViolationTests {
         for machine in others.prefix(holders) { history.hold(next, on: machine) }
         history.show(history.leader) { engine in
             engine.members = Membership(voters: [history.leader.replica, others[0].replica])
+            engine.changeMap = { $0.topology.placements[1].nodes.removeLast() }
             for entry in [next, next.next] { engine.terms[entry] = .some(raft.term) }
             engine.change = {
                 $0.raft.lastIndex = next.next

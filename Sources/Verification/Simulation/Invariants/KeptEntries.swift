@@ -18,13 +18,19 @@ struct KeptEntries: Invariant {
             return nil
         }
         tally.checks += 1
+        let place = "shard \(shard): \(learner.replica) is promoted in place of \(leaver.replica)"
+        // Without its runs, a replica cannot find the kept entries. After a restart it may lack some during its replay.
+        if let engine = learner.engine, engine.missingRunRecords(of: shard) > 0,
+            engine.applied(in: shard) ?? .zero >= iteration.before?.raft.membershipIndex ?? .zero,
+            leaver.engine?.missingRunRecords(of: shard) == 0
+        {
+            return "\(place), and lacks the runs of \(engine.missingRunRecords(of: shard)) ordinals"
+        }
         // Raft itself brings the entries after the start of the learner's log.
         var index = learner.log.start(of: shard)
         while index >= first, index > .zero {
             if !learner.wasGiven(index, of: shard), leaver.log.entry(of: shard, at: index) != nil {
-                return "shard \(shard): \(iteration.replica) promotes \(learner.replica) in place of "
-                    + "\(leaver.replica), which has entry \(index). The learner was never given it, and entries are "
-                    + "kept from \(first) on"
+                return "\(place), and was never given entry \(index). Entries are kept from \(first) on"
             }
             index = index.previous
         }
