@@ -42,7 +42,9 @@ struct ClusterHealthTests {
     @Test func aReplicaThatLacksRunsIsWaitedFor() throws {
         var status = try ClusterStatus.sample()
         status.nodes[2].lacksRuns = [1, 3]
-        #expect(status.health.text(in: here) == "degraded: node 3 lacks runs of shards 1 3, and fetches them: wait\n")
+        #expect(
+            status.health.text(in: here)
+                == "degraded: node 3 lacks runs or old entries of shards 1 3, and fetches them: wait\n")
         #expect(!status.isOperational && !status.areBack([3]) && status.areBack([1, 2]))
         #expect(status.nodes.map(status.isBehind) == [false, false, true], "a rolling restart waits for it")
         #expect(status.table(in: here).contains("runs missing  shards 1 3\n"))

@@ -110,5 +110,19 @@ struct GrowthTests {
         }
         let status = ClusterStatus.of(try workspace.state(), moving.topology, nil, replies: replies)
         #expect(status.health.level == (voters == 3 ? .healthy : .degraded), "\(status.health)")
+        guard voters == 3 else { return }
+
+        // A voter that lacks old entries is not in sync, and the others' disks must stay.
+        var backfilling = try #require(try replies[NodeID(2)]?.get())
+        backfilling.missingEntries = [.init(shard: ShardID(1), entries: 7)]
+        var changed = replies
+        changed[NodeID(2)] = .success(backfilling)
+        let behind = ClusterStatus.of(try workspace.state(), moving.topology, nil, replies: changed)
+        #expect(behind.health.level == .degraded && behind.shards(wholeOnlyOn: [1, 3]) == [ShardID(1)])
+
+        // Without a leader, the quorum still needs the old voters, and not the wanted nodes.
+        replies[NodeID(1)] = nil
+        let leaderless = ClusterStatus.of(try workspace.state(), moving.topology, nil, replies: replies)
+        #expect(leaderless.groups.allSatisfy { $0.leader == nil && $0.replicas == [1, 2, 3] })
     }
 }

@@ -78,7 +78,7 @@ extension Engine {
     /// For each shard, the number of entries that the retained days need and that this node's log lacks. Contains only
     /// shards that lack entries.
     package var missingEntries: [(shard: ShardID, entries: Int)] {
-        groups.clearing.filter { $0.missingEntries > 0 }.map { ($0.shard, $0.missingEntries) }
+        groups.clearing.map { ($0.shard, Int(report(of: $0.group).missingEntries)) }.filter { $0.1 > 0 }
     }
 
     /// The damaged replicas: how many entries cannot be read, and whether the state is lost.

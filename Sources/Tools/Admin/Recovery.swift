@@ -79,7 +79,8 @@ package struct Recovery: Sendable {
         report(
             "subscribers must begin again with a cursor from before the loss: "
                 + "'suanpan payment subscribe N --from start\(flag)'")
-        let absent = client.topology.nodes.map(\.id).filter { !poll.replying.contains($0) }
+        let lost = try workspace.state().nodes.filter { $0.lostIncarnation != nil }.map(\.nodeID)
+        let absent = lost.filter { !poll.replying.contains($0) }
         guard !absent.isEmpty else { return }
         let start = try workspace.isElsewhere() ? "" : ": 'suanpan cluster restart \(absent.target)\(flag)'"
         report("start \(absent.named) on empty disks, which are then refilled\(start)")

@@ -12,7 +12,7 @@ struct ClusterConnect: AsyncParsableCommand {
             docs/operating/deployment.md.
 
             Example:
-              suanpan cluster connect --seed 10.0.1.1:7400 --certificates keys --dir far
+              suanpan cluster connect --seed 10.0.1.1:7401 --certificates keys --dir far
             """)
 
     @OptionGroup var location: WorkspaceOptions

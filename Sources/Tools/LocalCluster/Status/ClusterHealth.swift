@@ -96,7 +96,7 @@ extension ClusterStatus {
         reasons += line("catching up") { $0.notVoting.isEmpty && isBehind($0) && fetchingRuns($0).isEmpty }
         for node in accepted where !fetchingRuns(node).isEmpty {
             let shards = ShardList(fetchingRuns(node))
-            reasons.append("node \(node.id) lacks runs of \(shards.named), and fetches them: wait")
+            reasons.append("node \(node.id) lacks runs or old entries of \(shards.named), and fetches them: wait")
         }
         reasons += creditReasons + blockerReasons
         let waiting = Set(leaderless.map(\.id) + blockedShards).sorted().map { ShardID($0) }

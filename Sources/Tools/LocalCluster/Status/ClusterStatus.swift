@@ -40,7 +40,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         /// Why the other nodes refuse this node's certificate, and the command that makes a new one. `nil` = they
         /// accept it, or the node is in sync in all its shards.
         package var certificate: NodeStatus.NotVoting?
-        /// The shards in which its replica is not whole: it lacks runs, or has found them damaged. `nil` = none.
+        /// The shards in which its replica is not whole: it lacks runs, has found them damaged, or lacks old entries
+        /// that another replica has. `nil` = none.
         package var lacksRuns: [UInt16]?
         /// Why it has sent no status, if its state does not say it.
         package var why: String?
@@ -59,8 +60,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var commit: UInt64
         /// The leader's applied index. Without a leader, the highest applied index that a replica reports.
         package var applied: UInt64
-        /// The nodes with a replica, according to the leader. Without a leader, according to the topology: the
-        /// preferred leader first. While a replica moves, the old one counts until the new one votes.
+        /// The nodes with a replica, according to the leader. Without a leader, according to the voter that has
+        /// committed most, or else to the topology. While a replica moves, the old one counts until the new one votes.
         package var replicas: [UInt32]
         /// The version of the directory that the leader of this group has applied.
         package var directoryVersion: UInt64
@@ -167,7 +168,13 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 return group?.leader == nil || group?.replicas.contains(node.id.rawValue) == true
                     || group?.replicas.count ?? 0 < topology.placements[0].nodes.count
             }
-            let lacking = own.filter { $0.missingRunRecords != nil }.map(\.id)
+            let lacking = own.filter { shard in
+                func missing(_ node: NodeStatus?) -> Int {
+                    node?.missingEntries.first { $0.shard == shard.id }?.entries ?? 0
+                }
+                let others = reports.filter { $0.shards.contains { $0.id == shard.id && $0.role != "learner" } }
+                return shard.missingRunRecords != nil || others.contains { missing($0) < missing(report) }
+            }.map(\.id)
             return Node(
                 id: node.id.rawValue, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
                 address: "\(node.address):\(node.port)", admin: "http://127.0.0.1:\(node.adminPort)",
@@ -233,7 +240,10 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         // A leader that was paused still believes that it leads. So only a leader in the highest term counts.
         let leader = views.filter { $0.shard.isLeader }.max { $0.shard.term < $1.shard.term }
         let term = views.map(\.shard.term).max() ?? 0
-        let members = leader?.shard.replicas
+        // The map may already want other nodes than those that the quorum needs.
+        let best = views.map(\.shard).filter { $0.role != "learner" }.max { $0.commit < $1.commit }?.replicas ?? []
+        let isAsWanted = best.isEmpty || Set(best.map(\.node)) == Set(placement.nodes.map(\.rawValue))
+        let members = leader?.shard.replicas ?? (isAsWanted ? nil : best)
         let voters = members?.filter { $0.part == "voter" } ?? []
         let replicas = voters.count >= placement.nodes.count ? voters : members
         return Group(

@@ -81,20 +81,18 @@ extension Supervisor {
         let state = try workspace.state()
         if fault.action == .wipe {
             let lost = Set(fault.nodes + state.nodes.filter { workspace.diskProblem(of: $0) != nil }.map(\.id))
-            let shards = try workspace.topology().placements.filter { placement in
+            let shards = status.groups.filter { group in
                 // A replica that is being refilled has no more than an empty one.
-                let isRefilled = { (node: NodeID) in
+                let isRefilled = { (node: UInt32) in
                     status.nodes.contains {
-                        $0.id == node.rawValue
-                            && $0.notVoting.contains { $0.shard == placement.shard.rawValue && !$0.reason.stores }
+                        $0.id == node && $0.notVoting.contains { $0.shard == group.id && !$0.reason.stores }
                     }
                 }
-                return placement.nodes.count { lost.contains($0.rawValue) || isRefilled($0) } * 2
-                    >= placement.nodes.count
-            }
+                return group.replicas.count { lost.contains($0) || isRefilled($0) } * 2 >= group.replicas.count
+            }.map { ShardID($0.id) }
             guard shards.isEmpty else {
                 throw .usage(
-                    "payments would be lost: most disks of \(shards.map(\.shard).named) would be empty. Wipe fewer "
+                    "payments would be lost: most disks of \(shards.named) would be empty. Wipe fewer "
                         + "nodes")
             }
             try status.requireRuns(without: nodes)

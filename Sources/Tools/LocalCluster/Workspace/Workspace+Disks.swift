@@ -85,11 +85,11 @@ extension Workspace {
 }
 
 extension ClusterStatus {
-    /// Throws an error if only these nodes have runs that other replicas still need.
+    /// Throws an error if only these nodes have runs or old entries that other replicas still need.
     func requireRuns(without nodes: [NodeID]) throws(LaunchError) {
         let needed = shards(wholeOnlyOn: nodes.map(\.rawValue))
         guard needed.isEmpty else {
-            throw .failed("runs would be lost: the other replicas of \(needed.named) still fetch them. Wait")
+            throw .failed("old payments would be lost: the other replicas of \(needed.named) still fetch them. Wait")
         }
     }
 }
