@@ -68,7 +68,7 @@ struct MutationTests {
         KnownBug(mutation: "ownCheckpointIsSnapshot", seed: 5, foundBy: ["VoteOnce"]),
         KnownBug(mutation: "noFactFromMemory", seed: 1, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "closedDayDropsUnsealedSlots", seed: 12, foundBy: ["AcknowledgedOutcomes"]),
-        KnownBug(mutation: "promoteBeforeBackfill", seed: 1, foundBy: ["KeptEntries"]),
+        KnownBug(mutation: "promoteBeforeBackfill", seed: 23, foundBy: ["KeptEntries"]),
         KnownBug(mutation: "removalForgetsLog", seed: 2, foundBy: ["ElectionSafety"]),
         KnownBug(mutation: "balanceWithoutGain", seed: 24, foundBy: ["MapConverges"]),
     ]

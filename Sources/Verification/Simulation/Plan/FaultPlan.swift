@@ -69,6 +69,9 @@ extension WorldParameters {
         let usual = faultKinds.filter { !FaultKind.growth.contains($0) }
         var plan = draw(faults, of: usual, seed: seed ^ 0xFA17_5C4E_D01E_0002)
         plan += draw(growthFaults, of: faultKinds.filter(FaultKind.growth.contains), seed: seed ^ 0x6207_FA17)
+        plan += (0..<UInt64(min(earlyDays, seconds))).map {
+            PlannedFault(number: 0, kind: .days, at: $0 * 1_000_000, lasts: 0, node: 0, seed: seed &+ $0)
+        }
         plan.sort { ($0.at, $0.seed) < ($1.at, $1.seed) }
         for index in plan.indices { plan[index].number = index }
         return plan

@@ -88,6 +88,8 @@ package struct WorldParameters: Sendable {
     package var faults = 12
     /// The number of further faults, of the kinds in `FaultKind.growth`.
     var growthFaults = 0
+    /// The number of further faults `days`, one in each of the first seconds.
+    var earlyDays = 0
     /// Whether `cluster init` and its nodes crash while the cluster is founded.
     package var interruptsFounding = false
     /// What the operators set after the founding; `nil` = the usual ten minutes.
@@ -173,12 +175,15 @@ package struct WorldParameters: Sendable {
         spares = min(Int(random.within(1...3)), 9 - nodes)
         growthFaults = Int(random.within(2...9))
         faultKinds += [.addNode, .decommission] + FaultKind.growth.dropFirst(2).filter { _ in random.below(5) < 3 }
-        // Logs are compacted only when days close. Only then does a new replica need a snapshot and old entries.
         if !faultKinds.contains(.days), random.oneIn(3) { faultKinds.append(.days) }
         // Then every longer fault moves replicas.
         if random.oneIn(2) { deadAfterSeconds = UInt32(random.within(1...4)) }
         // In one city every node can take every replica.
         if random.oneIn(2) { sites = (1...machines).map { (city: "city-0", dataCentre: "dc-\($0 % 6)") } }
+        // Only after its leader has compacted the log does a new replica need a snapshot, old entries and runs.
+        guard random.oneIn(4) else { return }
+        (earlyDays, retainedClosedDays, hasSettlement, schedule) = (5, min(retainedClosedDays, 1), true, 1)
+        (segmentBytes, checkpointBytes, checkpointLagSegments) = (256 << 10, 16 << 10, 1)
     }
 
     var machines: Int { nodes + spares }
@@ -245,6 +250,7 @@ package struct WorldParameters: Sendable {
         parts += ["runs of \(runRecords), merged by \(runOptions.fanIn)", "\(sequences) sequences"]
         if spares > 0 { parts.append("\(spares) spare machines, \(growthFaults) faults of growth") }
         if let deadAfterSeconds { parts.append("dead after \(deadAfterSeconds) s") }
+        if earlyDays > 0 { parts.append("early days") }
         if interruptsFounding { parts.append("an interrupted founding") }
         if entryRecords < Limits.maximumRecords { parts.append("\(entryRecords) records an entry") }
         if fingerprintMask != .max { parts.append("fingerprints of 12 bits") }
