@@ -4,7 +4,7 @@ import Testing
 /// Style that tests itself: the sans-IO targets stay free of clocks, randomness, tasks and unordered iteration, and the
 /// parts that must be independent import nothing of each other.
 struct TidyTests {
-    private static let core = ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Meters", "Engine"]
+    private static let core = ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Meters", "Growth", "Engine"]
     private static let sansIO = core + ["Text", "Client", "Settlement", "Codes", "Audit", "Simulation"]
     /// Files of the audit that read a data directory; its decoder and its model run inside the simulated world. And the
     /// files that use libraries for JSON, encodings, transliteration and SHA-256.

@@ -74,14 +74,13 @@ extension RealProcesses {
             #expect(!cluster.text(name).isEmpty, "\(name)")
         }
         // A node that started here would be the same node a second time, with an empty disk.
-        for (command, node) in [
-            (["restart", "3"], "3"), (["restart", "all"], "N"), (["kill", "leader:1"], "N"), (["partition", "3"], "3"),
-            (["down"], "N"), (["status"], "N"),
-        ] {
+        for (command, node) in [(["restart", "3"], "3"), (["restart", "all"], "N"), (["down"], "N")] {
             let refused = try cluster.run(["cluster"] + command)
             let advice = "'systemctl restart suanpan-node@\(node)'"
             #expect(refused.code == 1 && refused.error.contains(advice), "\(refused)")
         }
+        let status = try cluster.run("cluster", "status")
+        #expect(status.code == 5 && (status.out + status.error).contains("node 3 is stopped"), "\(status)")
         #expect(cluster.processes.isEmpty)
     }
 

@@ -43,7 +43,7 @@ import Wire
         #expect(
             harness.events.refusal
                 == .otherIncarnation(found: Incarnation(1), configured: Incarnation(2), file: .identity))
-        #expect("\(harness.events.refusal!)".contains("names the command that brings it back"))
+        #expect("\(harness.events.refusal!)".contains("joins with a new incarnation"))
     }
 
     @Test func aDirectoryOfAnotherProgramVersionIsRefused() throws {

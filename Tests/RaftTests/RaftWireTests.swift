@@ -146,7 +146,7 @@ struct RaftWireTests {
         #expect(try Membership(decoding: good.encoded()) == good)
         let twice = Membership(voters: [replica(1)], learners: [replica(1, 2)])
         #expect(throws: WireError.self) { try Membership(decoding: twice.encoded()) }
-        let many = Membership(voters: (1...8).map { replica($0) })
+        let many = Membership(voters: (1...9).map { replica($0) })
         #expect(throws: WireError.self) { try Membership(decoding: many.encoded()) }
     }
 }

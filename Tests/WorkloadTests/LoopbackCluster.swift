@@ -248,7 +248,8 @@ private final class Server: SecureConnectionDelegate {
                 failures: request.changes.first == .participant(bank(1_001, netDebitCap: 1))
                     ? [.init(change: 1, error: .invalidID)] : []
             ).encode(request: header.request, into: &writer)
-        case .goodbye: break
+        // The map never changes here, so the client can do without it.
+        case .goodbye, .cluster: break
         default: preconditionFailure("unexpected \(header.type)")
         }
     }

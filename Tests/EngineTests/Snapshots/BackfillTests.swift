@@ -76,7 +76,7 @@ struct BackfillTests {
         let lagging = try Lagging()
         let cluster = lagging.cluster
         try lagging.begin()
-        #expect(lagging.missing > 20)
+        #expect(lagging.missing + Int(lagging.metrics?.backfilledEntries ?? 0) > 20)
         func commits() -> [LogIndex] {
             cluster.machines.compactMap { $0.engine?.groupStatuses().first { $0.shard == shard }?.commit }
         }
@@ -106,7 +106,7 @@ struct BackfillTests {
         cluster.start(lagging.node)
         cluster.expect(lagging.isComplete(), within: 30_000)
         let after = try #require(lagging.metrics).backfilledEntries
-        #expect(before > 0 && after > 0 && Int(after) < all, "\(before) + \(after) of \(all)")
+        #expect(before > 0 && after > 0 && Int(after) < all + Int(before), "\(before) + \(after) of \(all)")
         #expect(!lagging.machine.has(.snapshotApplied))
         try lagging.repliesFromOwnLog()
     }

@@ -90,7 +90,9 @@ extension Engine {
         guard let shard = group.clearing else { return true }
         return shard.searches == 0 && !shard.idRuns.isBuilding && !shard.refundRuns.isBuilding
             && subscriptions.past?.shard !== shard
-            && !logReads.values.contains { if case .past(let read, _) = $0 { read === shard } else { false } }
+            && !logReads.keys.sorted().contains {
+                if case .past(let read, _) = logReads[$0] { read === shard } else { false }
+            }
     }
 
     /// Deletes the files of removed replicas when their logs' new starts are durable. Wakes the replicas that the map
