@@ -216,7 +216,7 @@ extension LocalCluster {
         let version = UInt16(FrameHeader.version)
         let body: [UInt8] =
             bytes(version) + bytes(version) + bytes(cluster.high) + bytes(cluster.low) + [0] + bytes(UInt32(0))
-            + bytes(UInt32(0)) + bytes(UInt16(4)) + Array("test".utf8)
+            + bytes(UInt32(0)) + bytes(UInt16(4)) + Array("test".utf8) + bytes(UInt64(0))
         return bytes(UInt32(16 + body.count)) + [1, FrameHeader.version, 0, 0] + bytes(UInt64(0)) + body
     }
 }

@@ -71,7 +71,10 @@ extension RealProcesses {
         #expect(types == Dictionary(uniqueKeysWithValues: Metric.all.map { ($0.name, $0.kind.rawValue) }))
         // Nothing is broken, and a node that leads no shard does not compare clocks.
         let silent = Metric.all.filter { !seen.isSuperset(of: $0.samples) }
-        let rare = ["suanpan_fault_active", "suanpan_clock_offset_seconds", "suanpan_shard_blocked"]
+        let rare = [
+            "suanpan_fault_active", "suanpan_clock_offset_seconds", "suanpan_shard_blocked", "suanpan_node_state",
+            "suanpan_move_progress_ratio", "suanpan_stranded_replicas",
+        ]
         #expect(silent.allSatisfy { rare.contains($0.name) }, "no values: \(silent)")
 
         try eventually("the node is ready") { try HTTP.get("/healthz", port: port).status == 200 }
