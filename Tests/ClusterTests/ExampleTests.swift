@@ -94,7 +94,7 @@ private struct ExampleShell {
         // The cluster of this machine stands in for one elsewhere.
         if command.hasPrefix("suanpan cluster connect") {
             let seed = try cluster.node(1).listener
-            command = command.replacing("10.0.1.1:7400", with: "\(seed.address):\(seed.port)")
+            command = command.replacing("10.0.1.1:7401", with: "\(seed.address):\(seed.port)")
                 .replacing(" keys ", with: " $SUANPAN_DIR/certificates ")
         }
         let child = try cluster.launch(["bash", "-c", setUp + (sign == nil ? "" : "exec ") + command])

@@ -27,7 +27,10 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "heal"])
         try cluster.awaitPeers([1, 2], of: 3, revision: 2)
     }
+}
 
+/// These await replies. Beside tests that block their threads, they would go on only after their lease has ended.
+extension TimedProcesses {
     @Test func aPartitionOfClientsSparesOperatorsAndEndsByItself() async throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1", "--allow-faults")
         defer { cluster.end() }
@@ -69,7 +72,9 @@ extension RealProcesses {
         #expect(try cluster.faults(of: 1) == nil)
     }
 
-    /// A node that starts with a full disk ends. Nobody else would start it again.
+    /// A node that starts with a full disk ends. Nobody else would start it again.}
+
+extension RealProcesses {
     @Test func aNodeThatCannotStartComesBackWithItsDisk() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, "--allow-faults")
         defer { cluster.end() }
