@@ -71,10 +71,10 @@ extension TimedProcesses {
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
         #expect(try cluster.faults(of: 1) == nil)
     }
-
-    /// A node that starts with a full disk ends. Nobody else would start it again.}
+}
 
 extension RealProcesses {
+    /// A node that starts with a full disk ends. Nobody else would start it again.
     @Test func aNodeThatCannotStartComesBackWithItsDisk() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, "--allow-faults")
         defer { cluster.end() }
