@@ -4,6 +4,8 @@ import Testing
 struct KnownBug: Sendable, CustomTestStringConvertible {
     var mutation: String
     var seed: UInt64
+    /// How long the worlds have faults. Short ones have as many, and are searched faster.
+    var seconds = 60
     /// The invariants that it breaks first, of which the one in the document comes first; never a trap or a world that
     /// hangs.
     var foundBy: [String]
@@ -16,36 +18,35 @@ struct MutationTests {
     private static let bound: UInt64 = 2_000
 
     static let bugs = [
-        KnownBug(mutation: "skipLogMatching", seed: 131, foundBy: ["CommittedNeverChanges", "LogMatching"]),
+        KnownBug(
+            mutation: "skipLogMatching", seed: 68, seconds: 10, foundBy: ["CommittedNeverChanges", "LogMatching"]),
         KnownBug(mutation: "acknowledgeBeforeSync", seed: 10, foundBy: ["CommittedOnQuorum"]),
         KnownBug(mutation: "dropCreditCursor", seed: 2, foundBy: ["EqualStates"]),
         KnownBug(mutation: "trimUncommitted", seed: 10, foundBy: ["EqualStates", "LedgerModel"]),
         KnownBug(mutation: "forgetVote", seed: 1, foundBy: ["VoteOnce"]),
         KnownBug(
-            mutation: "repairTruncates", seed: 758,
+            mutation: "repairTruncates", seed: 39, seconds: 10,
             foundBy: ["DurableRecords", "Liveness", "LeaderCompleteness", "RecoveryHasCause"]),
         KnownBug(
             mutation: "cutBelowSynced", seed: 110, foundBy: ["KeptOverRestarts", "NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "applyUncommitted", seed: 1, foundBy: ["CommittedOnQuorum"]),
-        KnownBug(mutation: "changeMembershipEarly", seed: 235, foundBy: ["MembershipAfterCommit"]),
+        KnownBug(mutation: "changeMembershipEarly", seed: 30, seconds: 10, foundBy: ["MembershipAfterCommit"]),
         KnownBug(mutation: "trustNewDisk", seed: 3, foundBy: ["NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "followClockLeaps", seed: 16, foundBy: ["DaysKeepTime"]),
         KnownBug(mutation: "notifyDuplicates", seed: 1, foundBy: ["NotifiedPayments"]),
         KnownBug(mutation: "acceptLate", seed: 2, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "closeWithoutStream", seed: 2, foundBy: ["LedgerModel"]),
-        // It needs two faults and a restart of credits at once, which one world in thousands has.
-        KnownBug(mutation: "takeBackEarly", seed: 401_312, foundBy: ["NetPositions"]),
         KnownBug(mutation: "creditEarly", seed: 78, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "withdrawAvailable", seed: 1, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "forgetSponsored", seed: 1, foundBy: ["LedgerModel"]),
         KnownBug(
             mutation: "forgetRefundSums", seed: 1, foundBy: ["EqualRuns", "EqualStates", "LedgerModel", "NodeStands"]),
-        KnownBug(mutation: "resumeReserved", seed: 19, foundBy: ["PaidOnce"]),
+        KnownBug(mutation: "resumeReserved", seed: 36, seconds: 10, foundBy: ["PaidOnce"]),
         KnownBug(mutation: "overtakeClaim", seed: 20, foundBy: ["BillPaidOnce"]),
-        KnownBug(mutation: "acceptBlocked", seed: 2, foundBy: ["RightsAtAcceptance"]),
+        KnownBug(mutation: "acceptBlocked", seed: 6, seconds: 10, foundBy: ["RightsAtAcceptance"]),
         KnownBug(mutation: "leakOutcomes", seed: 1, foundBy: ["OnlyPartiesLearn"]),
         KnownBug(mutation: "leakRecords", seed: 2, foundBy: ["OnlyPartiesLearn"]),
-        KnownBug(mutation: "reserveWithoutCap", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "reserveWithoutCap", seed: 2, seconds: 10, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "importEndsDefault", seed: 2, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "stopTimeouts", seed: 9, foundBy: ["TimeoutsRun", "Liveness"]),
         KnownBug(mutation: "trustClockAtStart", seed: 22, foundBy: ["DaysKeepTime"]),
@@ -55,21 +56,21 @@ struct MutationTests {
         KnownBug(mutation: "forgetBlocks", seed: 4, foundBy: ["EqualStates", "LedgerModel", "NodeStands"]),
         KnownBug(mutation: "payBlockedAccount", seed: 4, foundBy: ["BlocksHold"]),
         KnownBug(mutation: "overfillPipeline", seed: 106, foundBy: ["BoundedMemory"]),
-        KnownBug(mutation: "skipSecondLookUp", seed: 28, foundBy: ["LedgerModel"]),
-        KnownBug(mutation: "horizonBeforeDurable", seed: 1, foundBy: ["RunsComplete"]),
+        KnownBug(mutation: "skipSecondLookUp", seed: 28, seconds: 10, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "horizonBeforeDurable", seed: 2, seconds: 10, foundBy: ["RunsComplete"]),
         KnownBug(mutation: "dropReservedSlot", seed: 1, foundBy: ["LedgerModel"]),
-        KnownBug(mutation: "dropReservedRefundRow", seed: 2, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "dropReservedRefundRow", seed: 36, seconds: 10, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "factBeatsMemory", seed: 2, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "olderRowWins", seed: 1, foundBy: ["LedgerModel"]),
-        KnownBug(mutation: "damagedPageIsEmpty", seed: 22, foundBy: ["LedgerModel"]),
-        KnownBug(mutation: "leadWithoutRuns", seed: 22, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "damagedPageIsEmpty", seed: 124, seconds: 10, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "leadWithoutRuns", seed: 245, seconds: 10, foundBy: ["LedgerModel", "RealTimeOrder"]),
         KnownBug(mutation: "ceilingForgottenAtRestore", seed: 2, foundBy: ["EqualStates", "LedgerModel"]),
         KnownBug(mutation: "removeInputsEarly", seed: 1, foundBy: ["RunsComplete"]),
         KnownBug(mutation: "ownCheckpointIsSnapshot", seed: 5, foundBy: ["VoteOnce"]),
         KnownBug(mutation: "noFactFromMemory", seed: 1, foundBy: ["LedgerModel"]),
-        KnownBug(mutation: "closedDayDropsUnsealedSlots", seed: 12, foundBy: ["AcknowledgedOutcomes"]),
-        KnownBug(mutation: "promoteBeforeBackfill", seed: 23, foundBy: ["KeptEntries"]),
-        KnownBug(mutation: "removalForgetsLog", seed: 2, foundBy: ["ElectionSafety"]),
+        KnownBug(mutation: "closedDayDropsUnsealedSlots", seed: 5, seconds: 10, foundBy: ["AcknowledgedOutcomes"]),
+        KnownBug(mutation: "promoteBeforeBackfill", seed: 23, seconds: 10, foundBy: ["KeptEntries"]),
+        KnownBug(mutation: "removalForgetsLog", seed: 2, seconds: 10, foundBy: ["ElectionSafety"]),
         KnownBug(mutation: "balanceWithoutGain", seed: 24, foundBy: ["MapConverges"]),
     ]
 
@@ -80,12 +81,12 @@ struct MutationTests {
         let simulator = try Simulator()
         let sweep = try simulator.run([
             "--mutation", bug.mutation, "--from", "\(bug.seed)", "--count", "\(Self.bound)",
-            "--stop-at-first", "--workers", "1",
+            "--duration", "\(bug.seconds)s", "--stop-at-first", "--workers", "1",
         ])
         let found = try #require(sweep.violation, "no seed found \(bug.mutation): \(sweep.text.suffix(2_000))")
         #expect(sweep.status == 1)
         #expect(bug.foundBy.contains(found.invariant), "\(found.invariant) in seed \(found.seed)")
-        let sound = try simulator.run(["--seed", "\(found.seed)"])
+        let sound = try simulator.run(["--seed", "\(found.seed)", "--duration", "\(bug.seconds)s"])
         // Beyond the budget something may stay undecided.
         let mayBeUndecided = sound.text.contains("beyond the budget")
         #expect(

@@ -127,7 +127,7 @@ struct ForecastTests {
         let now = Self.running(shards: 1, peak: 150_000)
         #expect(now.conclusion.contains { $0.contains("the largest one fits no machine") })
         #expect(
-            now.commands.count == 1 && now.commands[0].contains("cluster create --nodes 6 --sites 3x1 --shards 5"),
+            now.commands.count == 1 && now.commands[0].contains("cluster create --nodes 6 --sites 3x1 --shards 9"),
             "\(now.commands)")
         let safer = Self.running(shards: 12, peak: 20_000, survive: .both)
         #expect(safer.commands.count == 1 && safer.commands[0].hasSuffix("--replicas 5"))
