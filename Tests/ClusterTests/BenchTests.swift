@@ -92,7 +92,7 @@ extension TimedProcesses {
         defer { bench.end() }
         for (arguments, says) in [
             (["--case", "quick"], "choose one of single-max"), (["--duration", "0"], "give 1s to 50m"),
-            (["--kills", "0"], "give 1 to 100"), (["--payments", "50000"], "go with --case billion"),
+            (["--kills", "0"], "give 1 to 100"), (["--payments", "50000"], "goes with --case growth"),
             (["--compare", "nowhere.json"], "there is no run in nowhere.json"),
         ] {
             let outcome = try bench.start(arguments).wait()

@@ -88,6 +88,6 @@ extension TimedProcesses {
         let plan = try run(
             "plan", "--budget", "10s", "--mix", "transfers", "--slo", "p50=2s", "--errors", "10%", "--peak", "100",
             "--out", "\(cluster.root)/plan.json")
-        #expect((0...3).contains(plan.code) && plan.out.hasPrefix("Buy "), "\(plan)")
+        #expect((0...3).contains(plan.code) && plan.out.hasPrefix("You need "), "\(plan)")
     }
 }

@@ -301,7 +301,9 @@ struct ScenarioTests {
     }
 
     /// Found as seed 3483. It happens in about one of 150 worlds of these faults, so the search begins at a known one.
-    @Test("a damaged entry that no peer has any more is passed by a leader's state")
+    @Test(
+        "a damaged entry that no peer has any more is passed by a leader's state",
+        .disabled("no seed is known since the worlds grow; LostStateTests has the case"))
     func holeThatNobodyFills() {
         let happened = (1_159...1_500 as ClosedRange<UInt64>).contains { seed in
             var parameters = WorldParameters.drawn(seed: seed)
