@@ -47,11 +47,13 @@ extension World {
         if random.oneIn(4) { heal(fault) { self.mapEditor.append(.rebalance(false), as: .cancel) } }
     }
 
-    /// The id of a dropped node is used again, mostly with an empty disk. Waits until a node is dropped.
+    /// The id of a dropped node is used again, mostly with an empty disk. Waits until a node is dropped, and until
+    /// each client knows a node of the map: a whole cluster may move between two of its requests for the map.
     func bringBack(_ fault: PlannedFault) {
         guard !isHealing else { return }
         var random = SeededRandom(seed: fault.seed)
-        guard let machine = spares.filter({ $0.replica != nil }).randomElement(using: &random) else {
+        let isKnown = clients.allSatisfy { $0.core.topology.nodes.contains { map.topology.node($0.id) != nil } }
+        guard isKnown, let machine = spares.filter({ $0.replica != nil }).randomElement(using: &random) else {
             return heal(fault, after: 500_000) { self.bringBack(fault) }
         }
         if !random.oneIn(3) { wipe(machine, downFor: fault.lasts / 4) }
