@@ -1,6 +1,6 @@
 # `make demo` and `make test` are enough by themselves on a fresh machine; `make verify` never writes to the sources.
 .PHONY: demo test test-clusters verify sim sweep soak chaos trials console-test monitoring-test microbench
-.PHONY: spark-test oversight-score card-test
+.PHONY: spark-test oversight-score card-test kubernetes-test
 .PHONY: gateway-test oversight conformance bench docs lint fix build release clean
 
 # `make demo CONSOLE=1` also shows the cluster in the browser, and keeps it until Ctrl-C.
@@ -49,6 +49,11 @@ monitoring-test:
 # Lets schemathesis, Python, Chromium and a real PostgreSQL judge the gateway.
 gateway-test:
 	@scripts/gateway-test.sh
+
+# Starts a Kubernetes, installs the chart, disturbs it under load, and checks every payment: 20 minutes, as root.
+# `make kubernetes-test IMAGE=REGISTRY/suanpan:TAG` uses the Kubernetes of KUBECONFIG.
+kubernetes-test:
+	@IMAGE="$(if $(filter command line,$(origin IMAGE)),$(IMAGE))" scripts/kubernetes-test.sh
 
 # The regulator's story on a cluster of its own: load, export, and a mule ring that is found, traced and blocked.
 oversight:

@@ -46,7 +46,7 @@ cp "$toolchain/share/swift/LICENSE.txt" "$manual/licences/swift.txt"
 (cd "$build/checkouts" \
     && find . -type f \( -name 'LICENSE*' -o -name 'NOTICE*' \) -exec cp --parents {} "$manual/licences" \;)
 
-cp -r docs/. cluster/Dockerfile "$manual"
+cp -r docs/. cluster/Dockerfile cluster/helm "$manual"
 cat >"$manual/INSTALL.md" <<END
 # Suanpan $version
 

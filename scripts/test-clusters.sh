@@ -3,7 +3,7 @@
 # two cores. Those that measure speed run alone.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-scripts/prerequisites.sh ip:iproute2 unshare:util-linux perl:perl curl:curl tmux:tmux
+scripts/prerequisites.sh ip:iproute2 unshare:util-linux perl:perl curl:curl tmux:tmux systemd-analyze:systemd
 scripts/duckdb.sh
 scripts/python.sh >/dev/null
 unset SUANPAN_MUTATIONS

@@ -24,11 +24,11 @@ extension RealProcesses {
                 uris: [CertificateHolder.node(NodeID(node)).uri(cluster: id), "test:\(mark)"], name: mark, serves: true,
                 validity: .days(from, to))
         }
-        /// Puts a certificate in place, sends SIGHUP, and waits for what the node says about it.
-        func reload(_ issued: IssuedCertificate, says word: String) throws -> String {
+        /// Puts a certificate in place, and waits for what the node says about it.
+        func reload(_ issued: IssuedCertificate, says word: String, signals: Bool = true) throws -> String {
             let before = cluster.log(of: 2).count
             try cluster.replace("node-2", with: issued)
-            kill(pid, SIGHUP)
+            if signals { kill(pid, SIGHUP) }
             var line: Substring?
             try eventually("'\(word)' in the log of node 2") {
                 line = cluster.log(of: 2).dropFirst(before).split(separator: "\n").first { $0.contains(word) }
@@ -64,6 +64,8 @@ extension RealProcesses {
         }
         _ = try reload(issue("last"), says: "event=certificates_reloaded")
         #expect(try probe().uris.contains("test:last"))
+        _ = try reload(issue("noticed"), says: "event=certificates_reloaded", signals: false)
+        #expect(try probe().uris.contains("test:noticed"))
 
         #expect(!cluster.log(of: 2).contains("event=peer_lost") && !cluster.log(of: 1).contains("event=peer_lost"))
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
@@ -187,7 +189,7 @@ extension LocalCluster {
         #expect(try report(of: node)?.certificates?.error == nil)
     }
 
-    /// Revokes a certificate that is not in the workspace. Only this node learns of it.
+    /// Revokes a certificate that is not in the workspace. Waits only until this node has learnt of it.
     func revoke(_ certificate: [UInt8], on node: Int) throws {
         let lists = try CertificateAuthority(stored("ca")).revoke(
             [certificate], after: Array(text("certificates/revoked.pem").utf8),

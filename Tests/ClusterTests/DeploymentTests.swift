@@ -2,7 +2,7 @@ import Foundation
 import Testing
 import Yams
 
-/// What `suanpan cluster generate` writes. Its commands run as far as they can without systemd, Docker and Kubernetes.
+/// What `suanpan cluster generate` writes. Its commands run as far as they can without systemd and Docker.
 extension RealProcesses {
     private static let repository = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
         .deletingLastPathComponent().deletingLastPathComponent().path
@@ -39,16 +39,12 @@ extension RealProcesses {
         let unit = Self.settings(cluster.text("../systemd/suanpan-node@.service"))
         let start = try #require(unit["ExecStart"]).split(separator: " ").map(String.init)
         #expect(start[0] == "/usr/local/bin/suanpan")
-        // The node file is where docs/operating/deployment.md puts it.
-        let config = try #require(start.last)
-        let manual = try String(contentsOfFile: "\(Self.repository)/docs/operating/deployment.md", encoding: .utf8)
-        #expect(manual.contains(config.replacingOccurrences(of: "%i", with: "3")))
         #expect(unit["ReadWritePaths"] == "/var/lib/suanpan")
 
         let machine = try Machine(beside: cluster)
-        try machine.write("node-1/node.yaml", cluster.text("../systemd/node-1/node.yaml"))
+        try machine.write("/etc/suanpan/node-1/node.yaml", cluster.text("../systemd/node-1/node.yaml"))
         for name in ["ca.pem", "revoked.pem", "node-1.pem", "node-1.key"] {
-            try machine.write("certificates/\(name)", cluster.text("certificates/\(name)"))
+            try machine.write("/etc/suanpan/certificates/\(name)", cluster.text("certificates/\(name)"))
         }
         // The very line, with as little environment as systemd gives.
         let binary = try LocalCluster.binary()
@@ -74,7 +70,105 @@ extension RealProcesses {
         #expect(final.contains(try cluster.launch([binary, "node"]).wait().code), "usage")
     }
 
-    /// The nodes run beside each other, in a network that has their addresses.
+    @Test func systemdFindsTheUnitsHardened() throws {
+        let cluster = try LocalCluster()
+        defer { cluster.end() }
+        for unit in ["suanpan-node@.service", "suanpan-gateway.service"] {
+            let file = "\(Self.repository)/cluster/systemd/\(unit)"
+            // The threshold is in tenths: an exposure of at most 2.4.
+            let judged = try cluster.launch(["systemd-analyze", "security", "--offline=true", "--threshold=24", file])
+                .wait()
+            #expect(judged.code == 0 && judged.out.contains("Overall exposure level"), "\(judged)")
+        }
+    }
+
+    /// The commands of the section "Several machines" and the rows of its table, in their order.
+    private static func stepsForSeveralMachines() throws -> [String] {
+        let page = try String(contentsOfFile: "\(repository)/docs/operating/deployment.md", encoding: .utf8)
+        let sections = page.components(separatedBy: "\n## ").filter { $0.hasPrefix("Several machines\n") }
+        let section = try #require(sections.first)
+        var steps: [String] = []
+        var isCode = false
+        for line in section.components(separatedBy: "\n").map({ $0.trimmingCharacters(in: .whitespaces) }) {
+            if line == "```" {
+                isCode.toggle()
+            } else if isCode || line.hasPrefix("| `") {
+                steps.append(line)
+            } else {
+                steps += quoted(in: line).filter { $0.hasPrefix("suanpan ") || $0.hasPrefix("systemctl ") }
+            }
+        }
+        return steps
+    }
+
+    /// The parts of a line of Markdown that stand between backticks.
+    private static func quoted(in line: String) -> [String] {
+        line.components(separatedBy: "`").enumerated().filter { $0.offset % 2 == 1 }.map { $0.element }
+    }
+
+    /// Each machine has a network of its own, and sees only the files that the page copies to it.
+    @Test func thePageForSeveralMachinesLeadsToAPayment() throws {
+        let cluster = try LocalCluster(ownNetwork: true)
+        defer { cluster.end() }
+        let binary = try LocalCluster.binary()
+        let plan = try cluster.planForOtherMachines(address: { "node-\($0)" }, keys: ", port: 7401, adminPort: 7411")
+        let network = try Machines(beside: cluster)
+        let machines = try (1...3).map { try Machine(beside: cluster, name: "machine-\($0)") }
+        func run(_ command: [String]) throws {
+            let outcome = try cluster.launch(command).wait()
+            try #require(outcome.code == 0, "\(outcome)")
+        }
+        func read(_ name: String) throws -> String {
+            try String(contentsOfFile: "\(cluster.root)/\(name)", encoding: .utf8)
+        }
+        func operate(_ words: [String]) throws {
+            try run(["env", "-u", "SUANPAN_DIR", "-C", cluster.root, binary] + words)
+        }
+
+        for step in try Self.stepsForSeveralMachines() {
+            let words = step.components(separatedBy: " ")
+            switch words[0] {
+            case "suanpan":
+                try operate(words.dropFirst().map { $0 == "FILE" ? plan : $0 })
+            case "useradd":
+                // A test must not add a user to its machine.
+                #expect(words.last == "suanpan")
+            case "install":
+                let unowned = step.replacingOccurrences(of: " -o suanpan -g suanpan", with: "")
+                for machine in machines { try run(["sh", "-c", machine.moved(unowned)]) }
+            case "|":
+                for (node, machine) in zip(1...3, machines) {
+                    // Either a file and its copy, or files, their folder, and the folder of their copies.
+                    var names = Self.quoted(in: step.replacingOccurrences(of: "node-3", with: "node-\(node)"))
+                    let (to, from) = (names.removeLast(), names.removeLast())
+                    if names.isEmpty { try machine.write(to, read(from)) }
+                    for name in names { try machine.write("\(to)/\(name)", read("\(from)/\(name)")) }
+                }
+            case "systemctl":
+                let name = try #require(words.last).replacingOccurrences(of: "@3", with: "@.service")
+                let unit = Self.settings(try read("systemd/\(name)"))
+                let start = try #require(unit["ExecStart"])
+                for (node, machine) in zip(1...3, machines) {
+                    let arguments: [String] = start.components(separatedBy: " ").dropFirst().map {
+                        machine.moved($0.replacingOccurrences(of: "%i", with: "\(node)"))
+                    }
+                    try network.start(node, machine.isolated(["env", "-i", binary] + arguments))
+                }
+            default:
+                throw Failure("the test cannot follow '\(step)'")
+            }
+        }
+        for machine in machines {
+            let files = try FileManager.default.subpathsOfDirectory(atPath: machine.root)
+            #expect(files.filter { $0.hasSuffix(".key") }.count == 1, "\(files)")
+        }
+        let participants = "id,kind,currency,netDebitCapDecimal\n1,bank,CNY,100.00\n2,bank,CNY,100.00\n"
+        try operate(["participants", "import", cluster.file("participants.csv", participants)])
+        try operate(["participants", "set", "1", "--certificate"])
+        try operate(["pay", "--debtor", "1", "--instructing", "1", "--creditor", "2", "--amount", "52.00"])
+    }
+
+    /// The nodes run beside each other, in a network that has their addresses. Each sees only its container's mounts.
     @Test func theComposeFileRunsACluster() throws {
         let cluster = try LocalCluster.forOtherMachines()
         defer { cluster.end() }
@@ -91,13 +185,26 @@ extension RealProcesses {
             let added = try cluster.launch(["ip", "address", "add", address, "dev", "lo"]).wait()
             #expect(added.code == 0, "\(added)")
         }
-        for service in services.values {
-            let volume = Self.find("volumes.0", in: service) as? [String: String]
-            #expect(volume == ["type": "bind", "source": cluster.directory, "target": "/cluster"])
+        for (name, service) in services {
+            #expect(service["read_only"] as? Bool == true)
+            #expect(service["cap_drop"] as? [String] == ["ALL"])
+            #expect(service["security_opt"] as? [String] == ["no-new-privileges:true"])
+            var binds: [(source: String, target: String, isReadOnly: Bool)] = []
+            for volume in try #require(service["volumes"] as? [[String: Any]]) {
+                let source = try #require(volume["source"] as? String)
+                let target = try #require(volume["target"] as? String)
+                binds.append((source, target, volume["read_only"] as? Bool == true))
+            }
+            let certificates = ["ca.pem", "revoked.pem", "\(name).pem", "\(name).key"].map { "certificates/\($0)" }
+            let readable = (["\(name)/node.yaml"] + certificates).map { "\(cluster.directory)/\($0)" }
+            #expect(binds.filter { $0.isReadOnly }.map { $0.source } == readable)
+            #expect(binds.filter { !$0.isReadOnly }.map { $0.source } == ["\(cluster.directory)/\(name)/data"])
+
             let command = try #require(service["command"] as? [String])
             #expect(command[0] == "suanpan" && service["user"] is String)
-            let here = command.dropFirst().map { $0.replacingOccurrences(of: "/cluster", with: cluster.directory) }
-            _ = try cluster.launch([LocalCluster.binary()] + here)
+            let container = try Machine(beside: cluster, name: name)
+            let here: [String] = command.dropFirst().map { $0.hasPrefix("/") ? container.root + $0 : $0 }
+            _ = try cluster.launch(container.isolated([LocalCluster.binary()] + here, binds: binds))
         }
         try cluster.mustRun(["cluster", "init"])
         for (name, service) in services {
@@ -115,79 +222,6 @@ extension RealProcesses {
         defer { cluster.end() }
         let refused = try cluster.generate("compose")
         #expect(refused.code == 78 && refused.error.contains("do not fit into one network of Docker"), "\(refused)")
-    }
-
-    @Test func theKubernetesFilesFitTogether() throws {
-        let cluster = try LocalCluster.forOtherMachines()
-        defer { cluster.end() }
-        // The command shows lines that only have to be pasted.
-        let refused = try cluster.generate("kubernetes")
-        let lines = try #require(refused.error.range(of: "nodes:\n"), "\(refused)")
-        #expect(refused.code == 78 && refused.error.contains("address: \"suanpan-zone-2-0.suanpan\""), "\(refused)")
-        let pasted = cluster.text("topology.yaml")
-            .replacing(/nodes:\n(?:  .*\n)+/, with: refused.error[lines.lowerBound...], maxReplacements: 1)
-        try pasted.write(toFile: "\(cluster.path)/topology.yaml", atomically: true, encoding: .utf8)
-        let generated = try cluster.generate("kubernetes")
-        #expect(generated.code == 0, "\(generated)")
-        var documents: [String: Any] = [:]
-        for file in ["configuration", "nodes"] {
-            for document in try Yams.load_all(yaml: cluster.text("../kubernetes/\(file).yaml")) {
-                #expect(Self.find("apiVersion", in: document) is String)
-                let kind = try #require(Self.find("kind", in: document) as? String)
-                let name = try #require(Self.find("metadata.name", in: document) as? String)
-                documents["\(kind) \(name)"] = document
-            }
-        }
-        let sets = ["StatefulSet suanpan-zone-1", "StatefulSet suanpan-zone-2"]
-        let others = ["ConfigMap suanpan", "PodDisruptionBudget suanpan", "Service suanpan"]
-        #expect(documents.keys.sorted() == (sets + others).sorted())
-
-        let budget = Self.find("spec", in: documents["PodDisruptionBudget suanpan"])
-        let all = try #require(Self.find("selector.matchLabels", in: budget) as? [String: String])
-        #expect(Self.find("maxUnavailable", in: budget) as? Int == 1)
-        let service = Self.find("spec", in: documents["Service suanpan"])
-        #expect(Self.find("clusterIP", in: service) as? String == "None")
-        #expect(Self.find("publishNotReadyAddresses", in: service) as? Bool == true)
-        #expect(Self.find("selector", in: service) as? [String: String] == all)
-        for (set, (zone, count)) in zip(sets, [("A", 2), ("B", 1)]) {
-            let spec = Self.find("spec", in: documents[set])
-            #expect(Self.find("serviceName", in: spec) as? String == "suanpan")
-            #expect(Self.find("podManagementPolicy", in: spec) as? String == "Parallel")
-            #expect(Self.find("replicas", in: spec) as? Int == count)
-            let labels = try #require(Self.find("template.metadata.labels", in: spec) as? [String: String])
-            #expect(Self.find("selector.matchLabels", in: spec) as? [String: String] == labels)
-            #expect(all.allSatisfy { labels[$0.key] == $0.value }, "the budget counts all pods")
-            let machines = Self.find("template.spec.nodeSelector", in: spec) as? [String: String]
-            #expect(machines == ["topology.kubernetes.io/zone": zone])
-            #expect(Self.find("volumeClaimTemplates.0.metadata.name", in: spec) as? String == "disk")
-            #expect(Self.find("template.spec.containers.0.volumeMounts.0.name", in: spec) as? String == "disk")
-        }
-        #expect(!cluster.text("../kubernetes/nodes.yaml").contains("livenessProbe:"))
-
-        // Node 3 finds its files by the name of its pod.
-        let machine = try Machine(beside: cluster)
-        let texts = try #require(Self.find("data", in: documents["ConfigMap suanpan"]) as? [String: String])
-        let pod = Self.find("spec.template.spec", in: documents[sets[1]])
-        func items(_ source: String) throws -> [[String: String]] {
-            try #require(Self.find("volumes.0.projected.sources.\(source).items", in: pod) as? [[String: String]])
-        }
-        for item in try items("0.configMap") {
-            try machine.write(item["path"] ?? "", texts[item["key"] ?? ""] ?? "")
-        }
-        for item in try items("1.secret") {
-            try machine.write(item["path"] ?? "", cluster.text("certificates/\(item["key"] ?? "")"))
-        }
-        let programs = URL(fileURLWithPath: try LocalCluster.binary()).deletingLastPathComponent().path
-        func run(_ command: [String]) throws -> Child {
-            let here = command.map { machine.moved($0.replacingOccurrences(of: "$(POD)", with: "suanpan-zone-2-0")) }
-            return try cluster.launch(["env", "PATH=\(programs):/usr/bin:/bin"] + here)
-        }
-        let node = try run(try #require(Self.find("containers.0.command", in: pod) as? [String]))
-        try node.awaitWhileRunning("the wait of node 3") { node.error.hasEvent("node_waiting", "node=3") }
-        let probe = try #require(Self.find("containers.0.readinessProbe.exec.command", in: pod) as? [String])
-        #expect(try run(probe).wait().code == 22, "the node reports that it is not ready")
-        node.signal(SIGTERM)
-        #expect(try node.wait().code == 0)
     }
 
     @Test func monitoringOfOtherMachines() throws {
@@ -219,8 +253,6 @@ extension RealProcesses {
             (["compose", "--topology", topology], "do not fit into one network of Docker"),
             (["prometheus", "--dir", "/no/such/cluster"], "there is no cluster in /no/such/cluster"),
             (["alerts", "--dir", cluster.directory, "--topology", topology], "give --dir or --topology, not both"),
-            (["kubernetes", "--topology", topology], "replace 'nodes' with these lines:\nnodes:\n  - id: 1\n"),
-            (["kubernetes", "--topology", topology, "--image", ""], "--image is empty"),
         ] {
             let refused = try cluster.launch([LocalCluster.binary(), "cluster", "generate"] + arguments).wait()
             #expect(refused.code != 0 && refused.error.contains(says), "\(refused)")

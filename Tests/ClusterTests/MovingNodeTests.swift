@@ -1,4 +1,3 @@
-import ClearingModel
 import Foundation
 import Testing
 
@@ -10,7 +9,6 @@ extension RealProcesses {
         defer { cluster.end() }
         let machines = try Machines(of: cluster)
         try machines.awaitHealth()
-        try cluster.importGenerated(count: 30)
 
         let load = try Load(cluster, rate: 500, seconds: 120)
         try load.awaitSecond(1)
@@ -32,7 +30,6 @@ extension RealProcesses {
         defer { cluster.end() }
         let machines = try Machines(of: cluster)
         try machines.awaitHealth()
-        try cluster.importGenerated(count: 30)
         let load = try Load(cluster, rate: 100, seconds: 300)
         try load.awaitSecond(1)
 
@@ -95,8 +92,20 @@ final class Machines {
     /// TEST-NET-1 (RFC 5737): nobody's.
     private var addresses = [1: "192.0.2.1", 2: "192.0.2.2", 3: "192.0.2.3"]
 
+    /// Runs the nodes from the cluster's directory, and founds the cluster.
+    ///
     /// - Parameter hasServiceManager: whether a node that ends starts again. Then no signal reaches the nodes.
-    init(of cluster: LocalCluster, hasServiceManager: Bool = false) throws {
+    convenience init(of cluster: LocalCluster, hasServiceManager: Bool = false) throws {
+        try self.init(beside: cluster, hasServiceManager: hasServiceManager)
+        for node in 1...3 {
+            let file = "\(cluster.directory)/node-\(node)/node.yaml"
+            try start(node, [LocalCluster.binary(), "node", "--config", file])
+        }
+        try cluster.mustRun(["cluster", "init"])
+    }
+
+    /// Only the bridge and the names, without nodes.
+    init(beside cluster: LocalCluster, hasServiceManager: Bool = false) throws {
         self.cluster = cluster
         self.hasServiceManager = hasServiceManager
         hosts = try cluster.file("hosts", "")
@@ -105,19 +114,16 @@ final class Machines {
         try run("ip", "link", "add", "bridge-0", "type", "bridge")
         try run("ip", "address", "add", "192.0.2.254/24", "dev", "bridge-0")
         try run("ip", "link", "set", "bridge-0", "up")
-        for node in 1...3 { try start(node) }
-        try cluster.mustRun(["cluster", "init"])
     }
 
-    private func start(_ node: Int) throws {
+    /// Starts a node on an empty disk. The nodes must start in the order of their ids.
+    func start(_ node: Int, _ program: [String]) throws {
         // The admin port needs the loopback address.
-        let program = "\"$0\" node --config \"$1\""
         let command =
             "ip link set lo up && "
-            + (hasServiceManager ? "while [ -e \"$1\" ]; do \(program); sleep 1; done" : "exec \(program)")
+            + (hasServiceManager ? #"while [ -e "$0" ]; do "$@"; sleep 1; done"# : #"exec "$@""#)
         let unshare = ["unshare", "--net"] + (hasServiceManager ? ["--pid", "--kill-child", "--mount-proc"] : [])
-        let file = "\(cluster.directory)/node-\(node)/node.yaml"
-        let child = try cluster.launch(unshare + ["sh", "-c", command, LocalCluster.binary(), file])
+        let child = try cluster.launch(unshare + ["sh", "-c", command, cluster.root] + program)
         nodes.append(child)
         try eventually("node \(node) listens") {
             guard child.isRunning else { throw Failure("\(try child.wait())") }
@@ -194,30 +200,5 @@ final class Machines {
     private func command(_ words: [String], on node: Int?) throws -> Outcome {
         let network = node.map { ["nsenter", "--target", "\(nodes[$0 - 1].pid)", "--net"] } ?? []
         return try cluster.launch(network + words).wait()
-    }
-}
-
-extension LocalCluster {
-    /// Adds the generated participants. For nodes on this machine, `cluster up` does it.
-    func importGenerated(count: Int) throws {
-        let population = Population.generate(count: count)
-        let participants = population.participants.map { "\($0.id),\($0.kind),CNY,\($0.netDebitCap)\n" }
-        let permissions = population.permissions.map {
-            "\($0.instructing),every bank,payments,\($0.maximumAmount),\($0.maximumAmount)\n"
-        }
-        for (name, header, rows) in [
-            ("participants.csv", "id,kind,currency,netDebitCapMinorUnits\n", participants),
-            (
-                "permissions.csv", "instructing,debtors,kinds,maximumAmountMinorUnits,floorLimitMinorUnits\n",
-                permissions
-            ),
-        ] {
-            try mustRun(["participants", "import", try file(name, header + rows.joined())])
-        }
-        var sequence: UInt64 = 0
-        try eventually("the shards know the participants") {
-            sequence += 1
-            return try submit(Payment(sequence: sequence)).code == 0
-        }
     }
 }

@@ -11,7 +11,6 @@ extension TimedProcesses {
         defer { cluster.end() }
         let machines = try Machines(of: cluster, hasServiceManager: true)
         try machines.awaitHealth()
-        try cluster.importGenerated(count: 30)
 
         let (far, keys) = ("\(cluster.root)/far", "\(cluster.root)/keys")
         func start(_ words: [String]) throws -> Child {

@@ -97,7 +97,7 @@ struct MonitoringTests {
 
     /// So an operator can lint them.
     @Test func templatesAreValidAsTheyAre() throws {
-        for file in ["monitoring", "kubernetes", "compose"].flatMap(Embedded.folder) {
+        for file in ["monitoring", "compose"].flatMap(Embedded.folder) {
             var documents = try Yams.load_all(yaml: file.text)
             while documents.next() != nil {}
             #expect(documents.error == nil, "\(file.name)")

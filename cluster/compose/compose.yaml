@@ -11,8 +11,34 @@ services:
     command: [suanpan, node, --config, /cluster/node-<%id%>/node.yaml]
     restart: unless-stopped
     stop_grace_period: 30s
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    # A bind of a file does not follow its replacement. After a change of certificates, restart one node at a time.
     volumes:
-      - {type: bind, source: "<%source%>", target: /cluster}
+      - type: bind
+        source: "<%source%>/node-<%id%>/node.yaml"
+        target: /cluster/node-<%id%>/node.yaml
+        read_only: true
+      - type: bind
+        source: "<%source%>/certificates/ca.pem"
+        target: /cluster/certificates/ca.pem
+        read_only: true
+      - type: bind
+        source: "<%source%>/certificates/revoked.pem"
+        target: /cluster/certificates/revoked.pem
+        read_only: true
+      - type: bind
+        source: "<%source%>/certificates/node-<%id%>.pem"
+        target: /cluster/certificates/node-<%id%>.pem
+        read_only: true
+      - type: bind
+        source: "<%source%>/certificates/node-<%id%>.key"
+        target: /cluster/certificates/node-<%id%>.key
+        read_only: true
+      - type: bind
+        source: "<%source%>/node-<%id%>/data"
+        target: /cluster/node-<%id%>/data
     networks:
       nodes: {ipv4_address: "<%address%>"}
     healthcheck:

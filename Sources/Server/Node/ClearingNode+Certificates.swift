@@ -6,7 +6,7 @@ import NIOCore
 import TLS
 import Wire
 
-/// After the certificate files were read again (SIGHUP), ends connections that are not trusted any more.
+/// After the certificate files were read again, ends connections that are not trusted any more.
 ///
 /// New certificates must not move the leadership of a shard. So a link to another node ends only when a new one has
 /// replaced it.
@@ -92,7 +92,9 @@ extension NodeConfiguration {
                 default: own + [certificates.authority, certificates.revoked].compactMap { $0 }
                 }
             let names = files.joined(separator: ", ")
-            throw NodeFailure(isConfiguration: !error.mayPass, description: "\(names): \(error)")
+            let remedy = ". Check the clock, or renew it: suanpan cluster certificates --renew node-\(node)"
+            throw NodeFailure(
+                isConfiguration: !error.mayPass, description: "\(names): \(error)" + (error.mayPass ? remedy : ""))
         }
         if access(keptRevocations, F_OK) == 0 {
             let kept = try Self.bytes(keptRevocations)

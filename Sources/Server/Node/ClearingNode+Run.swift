@@ -53,6 +53,7 @@ extension ClearingNode {
             return failure
         }
 
+        let watch = CertificateWatch(configuration.certificates)
         let cluster: ClusterID
         let credentials: TLSCredentials
         let server: TLSContext
@@ -86,10 +87,16 @@ extension ClearingNode {
             loop.execute { ports.value.stage?.completed(batch) }
         }
         defer { disks.stop() }
+        let reloadFiles: @Sendable () -> Void = {
+            watch.willRead()
+            loop.execute { ports.value.reload() }
+        }
         let signals =
             Self.handle([SIGINT, SIGTERM]) { loop.execute { ports.value.drain() } }
-            + Self.handle([SIGHUP]) { loop.execute { ports.value.reload() } }
+            + Self.handle([SIGHUP], reloadFiles)
         defer { signals.forEach { $0.cancel() } }
+        let timer = watch.start { loop.execute { ports.value.reload() } }
+        defer { timer.cancel() }
         loop.execute {
             let starting = StartingNode(ports: ports.value, disks: disks, descriptors: descriptors) { replica, map in
                 // Only now is it known that the directory is this node's own. After a reload, the lists are newer.

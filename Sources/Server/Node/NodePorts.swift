@@ -95,7 +95,7 @@ final class NodePorts {
         }
     }
 
-    /// Reads the certificate files again (SIGHUP). After an error, the old certificates stay in use.
+    /// Reads the certificate files again. After an error, the old certificates stay in use.
     func reload() {
         certificateReloads.reloads += 1
         do {

@@ -25,10 +25,6 @@ static const suanpan_file files[] = {
 #embed "../../../docs/reference/openapi.yaml"
     NEXT("compose/compose.yaml")
 #embed "../../../cluster/compose/compose.yaml"
-    NEXT("kubernetes/configuration.yaml")
-#embed "../../../cluster/kubernetes/configuration.yaml"
-    NEXT("kubernetes/nodes.yaml")
-#embed "../../../cluster/kubernetes/nodes.yaml"
     NEXT("monitoring/alerts.yml")
 #embed "../../../cluster/monitoring/alerts.yml"
     NEXT("monitoring/grafana.json")

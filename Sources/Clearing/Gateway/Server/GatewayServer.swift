@@ -15,7 +15,7 @@ package final class GatewayServer: Sendable {
     private static let grace = Duration.seconds(5)
 
     private let service: GatewayService
-    private let host: String
+    private let host, adminHost: String
     private let port, adminPort: Int
     private let credentials: @Sendable () throws -> TLSCredentials
     private let cluster: ClusterID
@@ -24,25 +24,25 @@ package final class GatewayServer: Sendable {
     private let loop = MultiThreadedEventLoopGroup.singleton.next()
 
     /// - Parameters:
-    ///   - port: with 0, the system chooses one. So it does for `adminPort`, which is on 127.0.0.1.
+    ///   - port: with 0, the system chooses one. So it does for `adminPort`.
     ///   - credentials: reads the files. The server calls it every second.
     package init(
-        service: GatewayService, host: String, port: Int, adminPort: Int,
+        service: GatewayService, host: String, port: Int, adminHost: String = "127.0.0.1", adminPort: Int,
         credentials: @escaping @Sendable () throws -> TLSCredentials, cluster: ClusterID, limits: GatewayLimits? = nil,
         log: Logger
     ) {
         (self.service, self.host, self.port, self.adminPort) = (service, host, port, adminPort)
-        (self.credentials, self.cluster, self.log) = (credentials, cluster, log)
+        (self.adminHost, self.credentials, self.cluster, self.log) = (adminHost, credentials, cluster, log)
         self.limits = limits ?? GatewayLimits(descriptors: Int(clamping: suanpan_raise_descriptor_limit()))
     }
 
     package convenience init(
-        gateway: Gateway, host: String, port: Int, adminPort: Int,
+        gateway: Gateway, host: String, port: Int, adminHost: String, adminPort: Int,
         credentials: @escaping @Sendable () throws -> TLSCredentials, cluster: ClusterID, log: Logger
     ) {
         self.init(
-            service: GatewayService(gateway), host: host, port: port, adminPort: adminPort, credentials: credentials,
-            cluster: cluster, log: log)
+            service: GatewayService(gateway), host: host, port: port, adminHost: adminHost, adminPort: adminPort,
+            credentials: credentials, cluster: cluster, log: log)
     }
 
     /// Serves until a graceful shutdown or a cancellation, and then stops cleanly.
@@ -58,7 +58,7 @@ package final class GatewayServer: Sendable {
         }.get()
         let admin = try await loop.submit { [loop] in NIOLoopBound(Self.admin(of: listener.value), eventLoop: loop) }
             .get()
-        let adminSocket = try await bind("127.0.0.1", adminPort) { try admin.value.accept($0) }
+        let adminSocket = try await bind(adminHost, adminPort) { try admin.value.accept($0) }
         defer { adminSocket.close(promise: nil) }
         let socket = try await bind(host, port) { try listener.value.accept($0) }
         await withDiscardingTaskGroup { group in

@@ -7,7 +7,8 @@ struct ClusterInit: AsyncParsableCommand {
         commandName: "init", abstract: "Found a new cluster on nodes with empty disks, once.",
         discussion: """
             Start all nodes of 'cluster create' first. Repeat the command to continue an interrupted attempt. It is \
-            refused if the cluster exists, and also after it has lost all its disks. 'cluster up' includes it.
+            refused if the cluster exists, and also after it has lost all its disks. It also imports the generated \
+            participants. 'cluster up' includes it.
 
             Examples:
               suanpan cluster create --nodes 1 --shards 1 --replicas 1 --dir first
@@ -19,7 +20,13 @@ struct ClusterInit: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        guard try await resumable({ try await workspace.found(timeout: timeout.duration) }) else {
+        let isNew = try await resumable {
+            let isFounded = try await workspace.found(timeout: timeout.duration)
+            guard let version = try await workspace.importGenerated(progress: Terminal.note) else { return isFounded }
+            if let behind = try await workspace.shards(behind: version) { Terminal.note("not yet known in \(behind)") }
+            return true
+        }
+        guard isNew else {
             throw LaunchError.failed(
                 "the cluster exists, and is never founded again. Nothing was changed. A node on an empty disk joins "
                     + "by itself. If all disks are lost, 'suanpan cluster create' makes a new cluster with another id")

@@ -5,9 +5,12 @@ import FX
 import Gateway
 import GatewayStore
 import Glibc
+import HTTP
 import ISO20022
 import LocalCluster
 import Logging
+import NIOCore
+import NIOPosix
 import Node
 import TLS
 
@@ -38,7 +41,8 @@ struct GatewayRun: AsyncParsableCommand {
     @Option(help: "The IP address to listen on; 0.0.0.0 = all.") var host = "127.0.0.1"
     @Option(in: 0...65_525, help: "The port for HTTPS; 0 = any free port (default: as in the cluster, or 7400).")
     var port: Int?
-    @Option(in: 0...65_535, help: "The port of /metrics and /healthz on 127.0.0.1 (default: --port + 10).")
+    @Option(help: "The IP address of /metrics and /healthz, which need no certificate.") var adminHost = "127.0.0.1"
+    @Option(in: 0...65_535, help: "The port of /metrics and /healthz (default: --port + 10).")
     var adminPort: Int?
     @Option(
         help: """
@@ -52,8 +56,8 @@ struct GatewayRun: AsyncParsableCommand {
     func run() async throws {
         // The value may have a password.
         if let store, !GatewayFile.isStore(store) { throw FlagError("--store: give \(GatewayFile.storeForm)") }
-        guard TopologyFile.isNumericAddress(host) else {
-            throw FlagError("--host '\(host)': give an IP address of this machine. Names belong in gateway.yaml")
+        for (flag, host) in [("--host", host), ("--admin-host", adminHost)] where !TopologyFile.isNumericAddress(host) {
+            throw FlagError("\(flag) '\(host)': give an IP address of this machine. Names belong in gateway.yaml")
         }
         let workspace = location.workspace
         // A gateway's own machine has no cluster.json.
@@ -65,7 +69,27 @@ struct GatewayRun: AsyncParsableCommand {
         defer { sink.flush() }
         var log = Logger(label: "suanpan") { _ in AsyncLogHandler(sink: sink) }
         log[metadataKey: "gateway"] = "\(number)"
-        try await interruptible { [log] in try await serve(file, in: workspace, log: log) }
+        if file.participants.isEmpty { try await untilInterrupted { try await awaitParticipant(in: workspace) } }
+        try await interruptible { [log] in try await serve(workspace.gatewayFile(), in: workspace, log: log) }
+    }
+
+    /// Without a participant, the gateway has no certificate for the nodes, and nobody can call it. It is healthy all the
+    /// same: a new cluster is installed before it has participants.
+    private func awaitParticipant(in workspace: Workspace) async throws {
+        Terminal.note(
+            "\(workspace.gatewayPath) has no participant. Waiting until 'suanpan gateway add PARTICIPANT' adds one")
+        let (loop, port) = (MultiThreadedEventLoopGroup.singleton.next(), try ports(in: workspace).admin)
+        let bound = loop.makePromise(of: NIOLoopBound<AdminServer>.self)
+        loop.execute {
+            let pages = ["GET /healthz": { HTTPResponse("no participant yet\n") }, "GET /metrics": { HTTPResponse("") }]
+            AdminServer.bind(on: loop, address: adminHost, port: port, pages: pages) { result in
+                bound.completeWith(result.map { NIOLoopBound($0, eventLoop: loop) }.mapError { $0 as any Error })
+            }
+        }
+        let server = try await bound.futureResult.get()
+        let participants = GatewayParticipants(workspace)
+        while participants.now.isEmpty { try await Task.sleep(for: .milliseconds(100)) }
+        try await loop.submit { server.value.close() }.get()
     }
 
     private func serve(_ file: GatewayFile, in workspace: Workspace, log: Logger) async throws {
@@ -93,7 +117,7 @@ struct GatewayRun: AsyncParsableCommand {
                 log: log)
         }
         let server = GatewayServer(
-            gateway: gateway, host: host, port: ports.https, adminPort: ports.admin,
+            gateway: gateway, host: host, port: ports.https, adminHost: adminHost, adminPort: ports.admin,
             credentials: { try workspace.certificates.credentials(Certificates.gatewayServer) },
             cluster: topology.cluster, log: log)
         let (listening, sink) = AsyncStream.makeStream(of: Int.self)
@@ -115,13 +139,13 @@ struct GatewayRun: AsyncParsableCommand {
             try port == nil && workspace.hasCluster ? workspace.state().gateways.dropFirst(number - 1).first : nil
         let https = port ?? Int(kept?.port ?? PortBlock.firstBase)
         let admin = adminPort ?? kept.map { Int($0.admin) } ?? (https == 0 ? 0 : https + 10)
-        for (address, port, flag) in [(host, https, "--port"), ("127.0.0.1", admin, "--admin-port")] {
+        for (address, port, flag) in [(host, https, "--port"), (adminHost, admin, "--admin-port")] {
             let code = address.contains(":") ? 0 : PortProbe.blocker(address, UInt16(port))
             guard code != 0 else { continue }
             let remedy =
                 Supervisor.isChild
                 ? "'ss -ltnp sport = :\(port)' shows the process, and 'cluster up --ports BASE' takes other ports"
-                : "give another \(code == EADDRNOTAVAIL ? "--host" : flag)"
+                : "give another \(code == EADDRNOTAVAIL ? flag.replacing("port", with: "host") : flag)"
             throw LaunchError.configuration(
                 "gateway \(number) cannot listen on \(address):\(port): \(String(cString: strerror(code))): \(remedy)")
         }

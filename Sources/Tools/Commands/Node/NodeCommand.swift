@@ -11,7 +11,8 @@ struct NodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "node", abstract: "Run one node in the foreground, as systemd or Kubernetes would.",
         discussion: """
-            The node logs to standard error. SIGTERM stops it gracefully, and SIGHUP reloads its certificates.
+            The node logs to standard error. SIGTERM stops it gracefully. It reloads changed certificate files by \
+            itself within a second, and at once after SIGHUP.
 
             On an empty disk it waits until 'cluster init' has founded its cluster, or until the cluster admits it.
 

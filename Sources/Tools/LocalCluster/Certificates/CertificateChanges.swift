@@ -133,8 +133,8 @@ package struct CertificateChanges: Sendable {
     private func activate(files: String) async throws -> Bool {
         guard try !workspace.isElsewhere() else {
             progress(
-                "copy \(files) from \(certificates.directory) to the machines that use them, and have all "
-                    + "nodes reload them: systemctl reload 'suanpan-node@*'")
+                "copy \(files) from \(certificates.directory) to the machines that use them. The nodes reload "
+                    + "them by themselves. On Kubernetes, the operator's pod copies them within two minutes")
             return true
         }
         try await reloadNodes()

@@ -65,26 +65,11 @@ extension SupervisorClient {
             "the simulated banks are not ready: see 'suanpan cluster status\(workspace.flag)' and \(workspace.bankLog)")
     }
 
-    /// Does nothing if the generated participants are imported already.
     private func importParticipants(caps: Population.Caps, timeout: Duration) async throws {
-        let state = try workspace.state()
-        guard state.participants > 0, !state.isImported else { return }
-        let population = Population.generate(count: state.participants, banksAuthorise: state.hasBanks, caps: caps)
-        progress("importing \(population.participants.count) participants, \(population.permissions.count) permissions")
-        var changes: [DirectoryChange] = population.participants.map { .participant($0) }
-        changes += population.permissions.map { .permission($0) }
-        changes += population.profiles.map { .profile($0) }
-        changes += Population.merchants.map { .merchant($0) }
-        if try state.foreign != nil || workspace.gatewayBanks() != nil {
-            let banks = Population.gatewayBanks(beside: state.participants, caps: caps)
-            changes += banks.participants.map { .participant($0) } + banks.profiles.map { .profile($0) }
-            changes += state.foreign?.changes(gatewayBanks: banks.participants.map(\.id), caps: caps) ?? []
-        }
-        let version = try await workspace.change(changes)
+        guard let version = try await workspace.importGenerated(caps: caps, progress: progress) else { return }
         try await awaitStatus("directory version \(version) on every shard", timeout) { status in
             status.groups(behind: version).map { "shard \($0.id) has version \($0.directoryVersion)" }
         }
-        try workspace.update { $0.isImported = true }
     }
 
     private func failedNodes() throws -> [ChildStatus] {

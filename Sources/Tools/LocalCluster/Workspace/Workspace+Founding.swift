@@ -43,6 +43,28 @@ extension Workspace {
         return founding.step == .done
     }
 
+    /// Puts the generated participants into the directory. Returns `nil` if there are none, or if that was done before.
+    package func importGenerated(
+        caps: Population.Caps = .realistic, progress: (String) -> Void
+    ) async throws -> DirectoryVersion? {
+        let state = try state()
+        guard state.participants > 0, !state.isImported else { return nil }
+        let population = Population.generate(count: state.participants, banksAuthorise: state.hasBanks, caps: caps)
+        progress("importing \(population.participants.count) participants, \(population.permissions.count) permissions")
+        var changes: [DirectoryChange] = population.participants.map { .participant($0) }
+        changes += population.permissions.map { .permission($0) }
+        changes += population.profiles.map { .profile($0) }
+        changes += Population.merchants.map { .merchant($0) }
+        if try state.foreign != nil || gatewayBanks() != nil {
+            let banks = Population.gatewayBanks(beside: state.participants, caps: caps)
+            changes += banks.participants.map { .participant($0) } + banks.profiles.map { .profile($0) }
+            changes += state.foreign?.changes(gatewayBanks: banks.participants.map(\.id), caps: caps) ?? []
+        }
+        let version = try await change(changes)
+        try update { $0.isImported = true }
+        return version
+    }
+
     /// Throws an error if the cluster was founded, and no node on this machine has any data left.
     package func requireData() throws(LaunchError) {
         let state = try state()
