@@ -102,7 +102,12 @@ extension RealProcesses {
             certificates/revoked.pem certificates/account.key certificates/gateway-* "$1"
             """
         #expect(try cluster.launch(["sh", "-c", copy, cluster.directory, machine]).wait().code == 0)
+        // It waits for its first participant.
+        let file = try String(contentsOfFile: "\(machine)/gateway.yaml", encoding: .utf8)
+        try "version: 1\nparticipants: []\n".write(toFile: "\(machine)/gateway.yaml", atomically: true, encoding: .utf8)
         let third = try cluster.launch([LocalCluster.binary(), "gateway", "--dir", machine, "--port", "0"])
+        try third.awaitWhileRunning("the gateway") { third.error.contains("has no participant") }
+        try file.write(toFile: "\(machine)/gateway.yaml", atomically: true, encoding: .utf8)
         bank.address = try third.gatewayAddress()
         try cluster.upAgain()
         #expect(try bank.pay("2").json["status"] as? String == "accepted")

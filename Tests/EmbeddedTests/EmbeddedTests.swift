@@ -9,7 +9,7 @@ struct EmbeddedTests {
         var files: [String: String] = [:]
         for top in ["cluster", "Sources/Tools/CEmbedded"].map({ root.appending(path: $0) }) {
             for path in try FileManager.default.subpathsOfDirectory(atPath: top.path)
-            where path.contains("/") && !path.hasPrefix("include/") {
+            where path.contains("/") && !path.hasPrefix("include/") && !path.hasPrefix("helm/") {
                 files[path] = try? String(contentsOf: top.appending(path: path), encoding: .utf8)
             }
         }

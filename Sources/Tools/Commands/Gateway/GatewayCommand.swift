@@ -81,7 +81,9 @@ struct GatewayRun: AsyncParsableCommand {
         let (loop, port) = (MultiThreadedEventLoopGroup.singleton.next(), try ports(in: workspace).admin)
         let bound = loop.makePromise(of: NIOLoopBound<AdminServer>.self)
         loop.execute {
-            let pages = ["GET /healthz": { HTTPResponse("no participant yet\n") }, "GET /metrics": { HTTPResponse("") }]
+            let pages = [
+                "GET /healthz": { HTTPResponse("no participant yet\n") }, "GET /metrics": { HTTPResponse("") },
+            ]
             AdminServer.bind(on: loop, address: adminHost, port: port, pages: pages) { result in
                 bound.completeWith(result.map { NIOLoopBound($0, eventLoop: loop) }.mapError { $0 as any Error })
             }
