@@ -270,6 +270,9 @@ use_own_secrets() {
     local own=(own "${chart[@]}" --set "nodes=1,replicas=1,shards=1,dnsCacheSeconds=0")
     own+=(--set-string "certificates.cluster=$id")
     quietly helm install "${own[@]}"
+    await says "certificates.isNew=true" \
+        kubectl logs -l app.kubernetes.io/instance=own,app.kubernetes.io/component=bootstrap
+    quietly helm upgrade "${own[@]}" --set certificates.isNew=true
     await says "certificate has expired" kubectl logs own-node-1-0
     secret node-1 --from-file="$keys"/node-1.{pem,key}
     quietly kubectl delete pod own-node-1-0

@@ -21,6 +21,8 @@ demo:
 certificates:
   # The cluster id in your own certificates, 32 hexadecimal digits. Without it, the bootstrap Job issues certificates.
   cluster: ""
+  # Confirms that no cluster has ever had this id. Give it with --set at the first install, and keep it in no file.
+  isNew: false
 
 # How long name servers may cache a pod's address. A restarted node is not ready before all can have found it.
 dnsCacheSeconds: 30

@@ -9,7 +9,10 @@ create() {
     local cluster node participants=0
     cluster=$(fixed certificates.cluster)
     if [ -z "$record" ]; then
-        if ! has_own_secrets && [ -n "$(api GET "$core/secrets/$RELEASE-operator")" ]; then
+        if has_own_secrets; then
+            [ "$IS_NEW" = true ] || fail "the ConfigMap $RELEASE-record is missing. If cluster $cluster was ever" \
+                "founded, restore the ConfigMap. Otherwise: --set certificates.isNew=true"
+        elif [ -n "$(api GET "$core/secrets/$RELEASE-operator")" ]; then
             fail "the Secret $RELEASE-operator is of an earlier cluster, whose ConfigMap $RELEASE-record is missing." \
                 "Restore the ConfigMap. For a new cluster, take another namespace or release name"
         fi

@@ -19,6 +19,9 @@ leaving=$(jq -r --argjson last "$last" '[.nodes[].id | select(. > $last)] | join
 [ -z "$leaving" ] || suanpan cluster decommission "$leaving" --dry-run >/dev/null || fail "no node was removed"
 note shrinking "$last"
 [ -z "$leaving" ] || suanpan cluster decommission "$leaving"
+# The Job of an earlier upgrade may have added a node meanwhile. Then this one ends, and its next try removes that too.
+suanpan cluster rebalance --dry-run >/dev/null
+jq -e --argjson last "$last" 'all(.nodes[]; .id <= $last)' "$SUANPAN_DIR/cluster.json" >/dev/null
 
 for node in $(seq $((last + 1)) "$(recorded nodes)"); do
     claim=$core/persistentvolumeclaims/data-$RELEASE-node-$node-0

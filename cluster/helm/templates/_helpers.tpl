@@ -128,6 +128,7 @@ template:
         env:
           {{- include "suanpan.environment" $root | nindent 10 }}
           - {name: NODES, value: "{{ $root.Values.nodes }}"}
+          - {name: IS_NEW, value: "{{ $root.Values.certificates.isNew }}"}
           - {name: MONITORING, value: {{ toJson $root.Values.monitoring | quote }}}
         {{- include "suanpan.mounts" . | nindent 8 }}
     volumes:
