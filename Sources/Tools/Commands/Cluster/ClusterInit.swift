@@ -7,8 +7,8 @@ struct ClusterInit: AsyncParsableCommand {
         commandName: "init", abstract: "Found a new cluster on nodes with empty disks, once.",
         discussion: """
             Start all nodes of 'cluster create' first. Repeat the command to continue an interrupted attempt. It is \
-            refused if the cluster exists, and also after it has lost all its disks. It also imports the generated \
-            participants. 'cluster up' includes it.
+            refused if the cluster exists, and also after it has lost all its disks. On other machines, it also \
+            imports the generated participants. 'cluster up' includes it.
 
             Examples:
               suanpan cluster create --nodes 1 --shards 1 --replicas 1 --dir first
@@ -22,7 +22,10 @@ struct ClusterInit: AsyncParsableCommand {
         let workspace = location.workspace
         let isNew = try await resumable {
             let isFounded = try await workspace.found(timeout: timeout.duration)
-            guard let version = try await workspace.importGenerated(progress: Terminal.note) else { return isFounded }
+            // A local cluster gets its participants from 'cluster up'.
+            guard try workspace.isElsewhere(),
+                let version = try await workspace.importGenerated(progress: Terminal.note)
+            else { return isFounded }
             if let behind = try await workspace.shards(behind: version) { Terminal.note("not yet known in \(behind)") }
             return true
         }
