@@ -21,7 +21,8 @@ note shrinking "$last"
 [ -z "$leaving" ] || suanpan cluster decommission "$leaving"
 # The Job of an earlier upgrade may have added a node meanwhile. Then this one ends, and its next try removes that too.
 suanpan cluster rebalance --dry-run >/dev/null
-jq -e --argjson last "$last" 'all(.nodes[]; .id <= $last)' "$SUANPAN_DIR/cluster.json" >/dev/null
+jq -e --argjson last "$last" 'all(.nodes[]; .id <= $last)' "$SUANPAN_DIR/cluster.json" >/dev/null \
+    || { echo "a node has joined meanwhile, so no volume was deleted. If this Job fails, upgrade again" >&2; exit 1; }
 
 for node in $(seq $((last + 1)) "$(recorded nodes)"); do
     claim=$core/persistentvolumeclaims/data-$RELEASE-node-$node-0
