@@ -119,7 +119,8 @@ extension RealProcesses {
         try cluster.restart(.node(2))
         try cluster.mustRun(["cluster", "restart", "3", "--wipe"])
         try cluster.awaitHealth("healthy: ", code: 0)
-        #expect(try cluster.report(of: cluster.node(3))?.incarnation == 2)
+        // If the directory's leader changes during the admission, an incarnation is given and never used.
+        try eventually("node 3 has a new disk") { try cluster.report(of: cluster.node(3))?.incarnation ?? 0 >= 2 }
         try cluster.awaitCaughtUp()
 
         // Two disks are lost for good; a third one that still has data has to be looked at first.
