@@ -46,7 +46,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A credit stream of shard {{ $labels.shard }} has halted. Some creditors are not credited."
-          remedy: "See which streams have halted: suanpan cluster recover --credits<%dir%>"
+          remedy: "If disks were copied back from old images: suanpan cluster recover --copied-back<%dir%>"
           runbook: "docs/operating/runbook.md#credits-between-shards-have-stopped"
       # more than 8 windows are unsettled
       - alert: SuanpanSettlementBacklog

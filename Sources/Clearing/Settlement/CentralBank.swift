@@ -77,9 +77,13 @@ package struct CentralBank: Codable, Hashable, Sendable {
     package internal(set) var transfers: [Transfer] = []
     /// The last sequence that the id of a transfer has got.
     var sequence: UInt64 = 0
+    /// The newest epoch that a recovery has recorded. So also a restore of an old backup uses no epoch twice.
+    package private(set) var epoch = Epoch.zero
     private var replies = 0
 
     package init() {}
+
+    package mutating func record(_ new: Epoch) { epoch = max(epoch, new) }
 
     /// Books the positions of a window, and collects what is due. It is idempotent: the same window with the same
     /// digest is booked once, and gets the same reply each time.

@@ -75,6 +75,8 @@ package final class Engine {
     var recovering: [RecoveredShard] = []
     /// Removed replicas, oldest first, until the new start of their log is durable.
     var removals: [(shard: ShardID, begins: LogSequence)] = []
+    /// The wanted replicas that were reported because they `isAheadOfShard`.
+    var barred: Set<ShardID> = []
     /// Position of the group with which `checkpointLaggards` continues.
     var nextLaggard = 0
     /// Effects that the last called Raft replica has returned.
@@ -212,9 +214,7 @@ package final class Engine {
             sendNotices()
             subscriptions.watch(in: self)
         }
-        directory?.proposeSecret(in: self)
-        directory?.keepSchedule(in: self)
-        directory?.keepLogFresh(in: self)
+        directory?.tick(in: self)
         let newest = newestDirectory
         for shard in groups.clearing { shard.tick(now: now, wall: self.wall, newest: newest, in: self) }
         tickRuns()

@@ -26,7 +26,7 @@ import Raft
 package struct NodeLog {
     /// The version in the headers of all files. It changes with every format in the directory, also with
     /// `EntryHeader.schema`. Write batches have their own version.
-    package static let formatVersion: UInt32 = 8
+    package static let formatVersion: UInt32 = 9
 
     /// Limits and sizes. Tests use smaller ones.
     package struct Options: Hashable, Sendable {

@@ -32,10 +32,15 @@ package struct NodeProbe: Sendable {
     }
 
     func send(_ request: FoundRequest, to node: TopologyNode) async throws(Failure) -> FoundReply {
+        try await send(request, to: node, timeout: .seconds(request.step == .inspect ? 2 : 10))
+    }
+
+    package func send<R: Request>(
+        _ request: R, to node: TopologyNode, timeout: Duration = .seconds(2)
+    ) async throws(Failure) -> R.Reply {
         do {
             return try await request.sendOnce(
-                to: node.address, port: Int(node.port), node: node.id, of: cluster, credentials,
-                timeout: .seconds(request.step == .inspect ? 2 : 10))
+                to: node.address, port: Int(node.port), node: node.id, of: cluster, credentials, timeout: timeout)
         } catch {
             let reason = if case .refused(let refusal) = error { refusal.message } else { "\(error)" }
             throw error.isTransient

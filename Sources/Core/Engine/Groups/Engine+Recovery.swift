@@ -70,6 +70,7 @@ extension Engine {
             saveFence(of: group)
             group.checkpointSegment = log.lastAddress.segment
             groups.add(group)
+            enterEpoch(group)
             if let shard = group.clearing { updateRuns(of: shard) }
             learn(group.ledger.windowState)
         } catch {

@@ -47,6 +47,7 @@ extension Engine {
             try serve(FoundRequest.self) { _ in
                 send(FoundReply(node: me.node, state: .started, founding: map.founding), to: reply)
             }
+        case .recovery: try serve(RecoveryRequest.self) { self.serve($0, reply, connection) }
         case .node: try serve(NodeRequest.self) { effects.nodeRequests.append(($0, reply)) }
         case .subscribe: subscriptions.subscribe(try Subscribe.decode(body), reply, connection, in: self)
         case .goodbye: effects.close.append(connection.id)
