@@ -1,6 +1,7 @@
 import ClearingModel
 import Growth
 import LocalCluster
+import Settlement
 import SuanpanClient
 import Wire
 

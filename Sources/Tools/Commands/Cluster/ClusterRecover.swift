@@ -33,7 +33,7 @@ struct ClusterRecover: AsyncParsableCommand {
         var recoverer = Recoverer(workspace)
         (recoverer.lost, recoverer.isForced) = (lost.map { NodeID($0) }, copiedBack)
         recoverer.timeout = timeout.duration
-        try await resumable {
+        try await resumable { [recoverer] in
             Terminal.note("looking for shards without a leader")
             let done = try await recoverer.run { plan in
                 let preview = RecoveryPreview(plan)
