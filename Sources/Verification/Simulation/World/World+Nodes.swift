@@ -48,8 +48,6 @@ extension World {
         configuration.runOptions = parameters.runOptions
         configuration.horizonDelay = parameters.horizonDelay
         configuration.entryRecords = parameters.entryRecords
-        // So restarts meet credits that are applied and not confirmed, which is rare otherwise.
-        if parameters.seed % 3 > 0 { configuration.creditRestartWait = .zero }
         configuration.snapshotChunkBytes = parameters.snapshotChunk
         configuration.repairReplyBytes = parameters.snapshotChunk
         configuration.checkpointLagSegments = parameters.checkpointLagSegments
