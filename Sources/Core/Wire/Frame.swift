@@ -41,6 +41,10 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case nodeReply = 46
     case recovery = 47
     case recoveryReply = 48
+    case backup = 49
+    case backupReply = 50
+    case restore = 51
+    case restoreReply = 52
     // Between nodes
     case raft = 64
     case creditBatch = 65

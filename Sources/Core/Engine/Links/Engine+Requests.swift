@@ -83,6 +83,7 @@ extension Engine {
         switch request.senders {
         case .anybody: return true
         case .operators: return sender.operatorName != nil || deny(allowing: "an operator")
+        case .backups: return sender.backupName != nil || deny(allowing: "a backup")
         case .operatorsAndSettlementAgents:
             if sender.operatorName != nil { return true }
             // Another replica may not know a new agent yet, or may still know one that is suspended.
