@@ -37,6 +37,11 @@ struct MapBytes {
         for shard in shards { firstPlacements.append(try placement(shard)) }
         try list(of: 8)
         try list(of: 4)
+        if Term(number).epoch > .zero {
+            _ = try reader.take(8, "the number of a recovery")
+            try list(of: 10)
+            try list(of: 12)
+        }
         try reader.end("a map")
     }
 

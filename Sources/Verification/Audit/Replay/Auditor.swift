@@ -151,12 +151,7 @@ package enum Auditor {
         findings.report.cash = replay.windows.cash(of: models)
         for balance in findings.report.balances {
             findings.report.imbalance += balance.difference
-            guard let fault = balance.fault else { continue }
-            if balance.first > WindowID(1), balance.window <= replay.streams.joinedThrough {
-                findings.unchecked("\(fault). A restart of credits may have booked the difference in an earlier window")
-            } else {
-                findings.problem(fault)
-            }
+            if let fault = balance.fault { findings.problem(fault) }
         }
         for fault in findings.report.cash.compactMap(\.fault) { findings.problem(fault) }
     }

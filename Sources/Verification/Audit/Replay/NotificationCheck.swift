@@ -35,11 +35,14 @@ struct NotificationCheck {
         let shard = replay.shard(line.shard)
         // Either the entry is past its retention, or nobody knows what the log has there.
         if let shard, line.index <= shard.start || !shard.isComplete { return }
+        let mayBeLost = shard?.model?.epoch(thatLost: line.ledgerTime) != nil
         let slot = Int(clamping: line.slot)
         guard let outcomes = shard?.model?.outcomes, case .decided(let code?) = line.answer,
             let ordinal = outcomes.ordinal(index: line.index, slot: slot), outcomes[ordinal] == code,
-            outcomes.id(index: line.index, slot: slot) == line.id
+            outcomes.id(index: line.index, slot: slot) == line.id,
+            !mayBeLost || outcomes.head(index: line.index)?.ledgerTime == line.ledgerTime
         else {
+            if mayBeLost { return }
             return wrong(line, "a subscriber got this notification for \(line.place), which decided something else")
         }
         let audience = Self.audience(code)

@@ -14,6 +14,8 @@ final class ShardLog: EntrySource {
     private var reach: [UInt64] = []
     /// The nodes whose log of this shard contradicts that history.
     private var outsiders: [NodeReader] = []
+    /// Those of them whose entries an epoch has given up.
+    private var givenUp: [NodeReader] = []
     /// The nodes that never had a replica of this shard, or whose replica was removed.
     private var sleepers: [NodeID] = []
     private var contradiction: String?
@@ -24,6 +26,8 @@ final class ShardLog: EntrySource {
     /// The replay starts after this entry. Either this entry is past its retention, or no node fetched it after a
     /// snapshot.
     private(set) var base: UInt64 = 0
+    /// That of the newest entry.
+    private(set) var epoch = Epoch.zero
     private var voters: Voters?
     /// The index from which `voters` are in force.
     private var lastChange: UInt64 = 0
@@ -58,11 +62,15 @@ final class ShardLog: EntrySource {
             max(log(reader).vouched, checkpoints.filter { $0.node == reader.node }.map(\.index).max() ?? 0)
         }
         let replicas = readers.filter { log($0).hasRecords && !sleepers.contains($0.node) }
-        let histories = Histories(of: replicas, shard: shard, committed: committed)
-        (holders, outsiders, contradiction) = (histories.authoritative, histories.outsiders, histories.contradiction)
+        givenUp = Histories.givenUp(of: replicas, shard: shard, committed: committed)
+        let counted = replicas.filter { replica in !givenUp.contains { $0 === replica } }
+        let histories = Histories(of: counted, shard: shard, committed: committed)
+        (holders, contradiction) = (histories.authoritative, histories.contradiction)
+        outsiders = histories.outsiders + givenUp
         base = lastMissing()
         guard let newest = ReplicaLog.newest(of: histories.living.map(log)) else { return }
         voters = newest.voters(at: newest.last)
+        epoch = Term(newest.lastTerm).epoch
         lastChange = newest.memberships.last?.index ?? 0
         // The log of a former member may end with stray entries that are older than all that the newest log has.
         reach = holders.map {
@@ -119,6 +127,11 @@ final class ShardLog: EntrySource {
             findings.unchecked(
                 "\(name): only \(readableVoters) of \(voters?.voters.count ?? 0) voters' logs could be read, no "
                     + "quorum: which entries after \(firm) are committed is unknown")
+        }
+        for reader in givenUp {
+            findings.note(
+                "\(name): the log of node \(reader.node) ends before epoch \(epoch), which may have given its last "
+                    + "entries up. It does not count")
         }
         if let contradiction { findings.problem("\(name): \(contradiction)") }
         let floor = min(base, holders.map { log($0).floor }.min() ?? 0)

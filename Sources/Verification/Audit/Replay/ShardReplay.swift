@@ -138,7 +138,7 @@ final class ShardReplay {
             if let model {
                 try model.apply(payload, index: index, term: term)
             } else {
-                try directory.apply(payload, index: index)
+                try directory.apply(payload, index: index, term: Term(term))
             }
         } catch {
             return bad("\(error)")
