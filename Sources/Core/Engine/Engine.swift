@@ -54,6 +54,9 @@ package final class Engine {
     /// The end of the log, and since when it has not moved. Shows `closeIdleLog` that the log is idle.
     var logEnd = (position: LogSequence.zero, since: MonotonicTime(0))
     var isDiskFull = false
+    /// Where the recovered log ended, and whether a peer has known a longer one.
+    var startAddress: LogAddress?
+    var isOldImage = false
     /// Free bytes in the file system of the data directory, as last measured.
     package internal(set) var freeBytes: UInt64?
     /// The memory that the process may still take. The node sets it about once a second.

@@ -69,6 +69,7 @@ package struct EngineEvent: Sendable {
         case epochBegins = "epoch_begins"
         case directoryRecalled = "directory_recalled"
         case replicaBarred = "replica_barred"
+        case oldImage = "disk_copied_back"
         case stateMismatch = "state_mismatch"
         case peerStateMismatch = "peer_state_mismatch"
         // The disk
@@ -154,6 +155,7 @@ package struct EngineEvent: Sendable {
             case .epochBegins: (.warning, "a recovery has begun a new epoch")
             case .directoryRecalled: (.warning, "the directory takes back lost changes from the shards")
             case .replicaBarred: (.error, "this disk knows entries that the shard has lost, so it gets no replica")
+            case .oldImage: (.error, "this disk is an old image; not voting until it has caught up")
             case .stateMismatch: (.error, "two replicas hold different states")
             case .peerStateMismatch: (.error, "a peer holds a different state")
             case .diskFull: (.error, "disk full, no new work is accepted; free space or move the node")

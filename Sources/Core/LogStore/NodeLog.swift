@@ -95,6 +95,8 @@ package struct NodeLog {
     package var syncedThrough: LogSequence { batches.durableThrough }
     /// The address of the next batch.
     package var lastAddress: LogAddress { active.address }
+    /// The end of the last durable batch. On one disk it never goes back, unless the disk is damaged.
+    package var syncedAddress: LogAddress { batches.synced }
     /// Whether the disk has too little space for new work.
     package var isDiskFull: Bool { space.isFull }
 

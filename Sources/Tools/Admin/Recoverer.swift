@@ -13,7 +13,8 @@ package struct Recoverer: Sendable {
     /// Whether an epoch begins also if every shard has a leader.
     package var isForced = false
     /// A verified backup, and the function that gives a node what this backup has more.
-    package var backup: (content: Recovery.Backup, restore: @Sendable (Recovery.Source, TopologyNode) async throws -> Void)?
+    package var backup:
+        (content: Recovery.Backup, restore: @Sendable (Recovery.Source, TopologyNode) async throws -> Void)?
     /// How long the nodes may take after the confirmation, and after each restored shard.
     package var timeout = Duration.seconds(120)
 

@@ -227,6 +227,7 @@ extension Engine {
     private func send(_ notice: NodeNotice, to peer: Peer) {
         var notice = notice
         notice.echo = peer.roundTrip.echo(now: now)
+        (notice.mark, notice.receiverMark) = (diskMark, peer.mark)
         notice.redirected = peer.redirects.lasting
         sendFrame(.notice, to: peer.node) { notice.encode(into: &$0) }
     }
@@ -251,6 +252,7 @@ extension Engine {
         if peer.heard(notice, now: now) {
             for hash in notice.hashes { compareStates(of: hash.shard, at: hash.index) }
         }
+        if notice.receiverMark.run != diskMark.run { checkDiskMarks() }
     }
 
     /// The directory's replica on this node. `nil` if there is none, or if its state is lost: a lost directory must not

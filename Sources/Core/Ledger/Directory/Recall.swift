@@ -76,7 +76,9 @@ extension ShardLedger {
             all.append(Versioned(version: DirectoryVersion(row.version), record: .permission(row.permission)))
         }
         if directoryCursor > after {
-            all += blocks.rows.filter { $0.scope != .lifted }.map { .init(version: directoryCursor, record: .block($0)) }
+            all += blocks.rows.filter { $0.scope != .lifted }.map {
+                .init(version: directoryCursor, record: .block($0))
+            }
         }
         var page = RecallPage(
             shard: shard, position: position, hasMore: position + RecallPage.maximumRecords < all.count,
