@@ -81,7 +81,8 @@ let package = Package(
         library("Core/Raft", ["Wire", "DequeModule"]),
         library("Core/Growth", ["Wire"]),
         library("Core/LogStore", ["Ledger", "Raft"]),
-        library("Core/Engine", ["Growth", "LogStore", "Meters"]),
+        library("Core/Backup", ["Growth", "LogStore"]),
+        library("Core/Engine", ["Backup", "Meters"]),
 
         systemLibrary("Server/COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
         .target(name: "CPlatform", path: "Sources/Server/CPlatform"),
@@ -131,7 +132,7 @@ let package = Package(
                 "Codes", "CommandSupport", "FX", "Faults", "Growth", "HTTP", "LogStore", "Settlement", "SuanpanClient",
                 "AsyncAlgorithms", "ServiceLifecycle", "Subprocess", "SystemPackage",
             ]),
-        library("Tools/Admin", ["LocalCluster"]),
+        library("Tools/Admin", ["Backup", "LocalCluster", "Meters"]),
         library("Tools/Console", ["Embedded", "LocalCluster", "Reports", "Workload"]),
         library("Tools/Experiments", ["Audit", "Embedded", "Participants", "Reports"]),
         library(

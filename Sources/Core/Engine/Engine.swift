@@ -107,6 +107,8 @@ package final class Engine {
     let snapshotReceiver = SnapshotReceiver()
     let backfill = Backfill()
     let runCopier = RunCopier()
+    let backupSource = BackupSource()
+    let restoreTarget = RestoreTarget()
     let pageReads = PageReads()
     let windowWatch = WindowWatch()
     let housekeeping: Housekeeping
@@ -123,12 +125,13 @@ package final class Engine {
         case repair(RepairRequest, NodeID)
         /// Old entries for subscribers.
         case past(ClearingShard, PastRead)
+        case backup(([RaftEntry]) -> Void)
 
         /// The group that gets the entries.
         var group: Group? {
             switch self {
             case .apply(let group), .follower(let group, _): group
-            case .repair, .past: nil
+            case .repair, .past, .backup: nil
             }
         }
     }
@@ -226,6 +229,7 @@ package final class Engine {
         housekeeping.runIfDue(in: self)
         moves.tick(in: self)
         backfill.goOn(in: self)
+        backupSource.goOn(in: self)
     }
 
     /// Ends an iteration of the event loop. Afterwards the node carries out the effects.
@@ -255,6 +259,7 @@ package final class Engine {
         isTick = false
         drainLogEvents()
         snapshotReceiver.finish(in: self)
+        restoreTarget.goOn(in: self)
         writeCheckpoints()
         if hasRunProgress { stepRuns() }
         hasRunProgress = false

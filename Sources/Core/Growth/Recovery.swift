@@ -22,7 +22,7 @@ package struct Recovery: Sendable {
         package let node: NodeID
         /// Whatever came later is lost.
         package let end: LogEnd
-        /// Whether `end` is that of the backup, which has more than the node.
+        /// Whether `end` is that of the backup, which has at least as much as the node.
         package let needsBackup: Bool
         package let replicasLeft: Int
 
@@ -240,7 +240,8 @@ package struct Recovery: Sendable {
         }
         let (best, left) = (usable.max { $0.end.isBehind($1.end) }, usable.count { $0.end.index > .zero })
         let saved = backup?.ends.first { $0.shard == shard }
-        if let best, left > 0, saved.map(best.end.isBehind) != true {
+        // A replica that ends where the backup does may be from an interrupted restore, and still lack its runs.
+        if let best, left > 0, saved?.isBehind(best.end) ?? true {
             return Source(node: best.node, end: best.end, needsBackup: false, replicasLeft: left)
         }
         guard let saved else {

@@ -12,6 +12,22 @@ extension RaftReplica {
     /// Whether a group could go on from this replica. `.noVote` protects only promises to replicas that are lost then.
     package var isRecoverable: Bool { halted == nil && fence.subtracting(.noVote).isEmpty }
 
+    package var mayGoOnAlone: Bool { awaitsRecovery && lostIn == term.epoch && leader == nil && isRecoverable }
+
+    /// Takes committed entries from a backup, in place of what contradicts them. They must follow the commit index.
+    package mutating func restore(_ entries: [RaftEntry], _ effects: inout [RaftEffect]) {
+        guard mayGoOnAlone, let first = entries.first, let last = entries.last, first.index == commit.next,
+            first.term >= log.term(at: commit) ?? .zero, last.term.epoch < lostIn
+        else { return }
+        let new = Array(entries.drop { log.term(at: $0.index) == $0.term })
+        if let from = new.first?.index {
+            if from <= log.lastIndex { truncate(from: from, &effects) }
+            guard append(new, &effects) else { return }
+        }
+        commit(through: last.index, &effects)
+        finish(&effects)
+    }
+
     /// Leaves the terms of earlier epochs. Call it after each start too.
     package mutating func enter(_ epoch: Epoch, lostIn: Epoch, _ effects: inout [RaftEffect]) {
         self.lostIn = lostIn
@@ -26,7 +42,7 @@ extension RaftReplica {
     /// - Returns: false if nothing was changed: the group was not lost in this epoch, it has gone on already, or this
     ///   replica is damaged.
     package mutating func recoverUnsafely(_ effects: inout [RaftEffect]) -> Bool {
-        guard awaitsRecovery, lostIn == term.epoch, leader == nil, isRecoverable else { return false }
+        guard mayGoOnAlone else { return false }
         fence.remove(.noVote)
         becomeCandidate(transfer: false, &effects)
         appendOwn(.configuration, Membership(voters: [me]).encoded(), &effects)

@@ -1,5 +1,6 @@
 import ClearingModel
 import Ledger
+import LogStore
 import Raft
 import Wire
 
@@ -175,7 +176,7 @@ extension Engine {
             groups[shard]?.clearing?.receive(try DirectoryUpdate.decode(try reader.raw(reader.left)), in: self)
         case .snapshotChunk:
             let (chunk, bytes) = try SnapshotChunk.decode(&reader)
-            snapshotReceiver.receive(chunk, bytes, from: replica, connection, in: self)
+            snapshotReceiver.receive(chunk, bytes, from: replica, connection.id, in: self)
         case .snapshotReply:
             let reply = try SnapshotReply.decode(body)
             if reply.status == .wanted {
