@@ -175,7 +175,7 @@ let package = Package(
         tests("NodeTests", ["Node", "TestKit"]),
         tests("OversightTests", ["Oversight", "Settlement"]),
         tests("RaftTests", ["Raft"], resources: [.copy("Scripts")], settings: strict),
-        tests("SettlementTests", ["ISO20022"]),
+        tests("SettlementTests", ["ISO20022", "TestKit"]),
         tests("SimulationTests", ["Simulation", "TestKit"]),
         tests("TLSTests", ["TLS", "NIOEmbedded"]),
         tests("TextTests", ["Text"]),
