@@ -3,7 +3,7 @@ import Testing
 
 /// Settlement after a shard has lost most of its disks.
 extension RealProcesses {
-    /// The shard loses a withdrawal, and a payment of a window that the creditor's shard has closed and that is settled.
+    /// The shard loses a withdrawal, and a payment in a window that is settled. The shard of the creditor keeps it.
     @Test func settlementGoesOnWithOneDifference() throws {
         let cluster = try LocalCluster.up(nodes: 6, shards: 4)
         defer { cluster.end() }
@@ -34,7 +34,8 @@ extension RealProcesses {
 
         let shown = try cluster.run("settle", "--confirm", "0000000000000000")
         let cells = shown.out.split(separator: "\n").map { $0.split(separator: " ") }
-        #expect(shown.code == 1 && cells.contains { $0.first == "17" && $0.suffix(2) == ["50.00", "-45.00"] }, "\(shown)")
+        #expect(
+            shown.code == 1 && cells.contains { $0.first == "17" && $0.suffix(2) == ["50.00", "-45.00"] }, "\(shown)")
         #expect(cells.contains { $0.first == "\(creditor)" && $0.suffix(2) == ["-50.00", "0.00"] }, "\(shown)")
         let digest = try #require(shown.error.firstMatch(of: /settle --confirm (\w+)/), "\(shown)").1
         try follower.awaitWhileRunning("the same difference") { follower.error.contains("--confirm \(digest)") }

@@ -28,7 +28,6 @@ final class DifferenceTests {
             returnedDues += booked.count { $0.positions.contains { $0.due < 0 } }
             differences += booked.count { !$0.positions.isEmpty }
         }
-        print("SEEN", corrections, returnedDues, differences)
         #expect(corrections > 20 && returnedDues > 0 && differences > 100)
     }
 
@@ -66,11 +65,13 @@ final class DifferenceTests {
             #expect(agent.step == .windows(.cutOff(WindowID(open))))
             _ = try agent.received(windows(open: open))
         }
-        _ = try agent.received(sums([row(9, credits: 100), row(104, due: 100), row(1_048_680, debits: 100)], through: 2))
+        _ = try agent.received(
+            sums([row(9, credits: 100), row(104, due: 100), row(1_048_680, debits: 100)], through: 2))
         agent.confirmed = try sample(window: 1).digestText
         guard case .unconfirmed(let shown) = try visit() else { throw CancellationError() }
         let (nine, debtor) = (ParticipantID(9), ParticipantID(104))
-        #expect(shown.csv.hasSuffix("\n2,9,156,-5200,0,\(shown.digestText)\n2,104,156,5200,-5200,\(shown.digestText)\n"))
+        #expect(
+            shown.csv.hasSuffix("\n2,9,156,-5200,0,\(shown.digestText)\n2,104,156,5200,-5200,\(shown.digestText)\n"))
         let messages = try shown.messages(
             agent: Self.agent, time: .zero, (testCluster, ClearingCalendar()), AgentDirectory([]))
         #expect(messages.count == 1 && messages[0].text.contains("<CtrlSum>104.00<"))
@@ -107,14 +108,18 @@ final class DifferenceTests {
     @Test func aDifferenceThatCannotBeCutOff() throws {
         try begin(open: 1)
         _ = try visit()
-        #expect(throws: SettlementError.backlog(WindowID(1))) { try self.agent.received(self.windows(open: 1, .backlog)) }
+        #expect(throws: SettlementError.backlog(WindowID(1))) {
+            try self.agent.received(self.windows(open: 1, .backlog))
+        }
     }
 
     @Test func theCentralBankNoticesWhatTheClusterLacks() throws {
         for window in UInt32(1)...2 { _ = try bank.settle(try sample(window: window), at: .zero) }
         var old = windows(open: 2, settled: 1)
         old.epoch = .zero
-        #expect("\(try #require(throws: CentralBank.Refusal.self) { try self.bank.require(old) })".contains("--copied-back"))
+        #expect(
+            "\(try #require(throws: CentralBank.Refusal.self) { try self.bank.require(old) })".contains("--copied-back")
+        )
         old.windows.open = WindowID(3)
         try bank.require(old)
 

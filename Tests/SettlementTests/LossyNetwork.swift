@@ -6,8 +6,8 @@ import TestKit
 import Testing
 import Wire
 
-/// Real ledgers, a central bank and two settlement agents, in random order. Any ledgers may go back to an earlier entry,
-/// which begins an epoch. Agents die, days pass, and copies of transfers and of their replies come late.
+/// Real ledgers, a central bank and two settlement agents, in random order. Any ledgers may go back to an earlier
+/// entry, which begins an epoch. Agents die, days pass, and copies of transfers and of their replies come late.
 struct LossyNetwork {
     /// A shard with its log.
     private final class Shard {
@@ -73,7 +73,8 @@ struct LossyNetwork {
             after: .zero, through: last, newest: last, calendar: ClearingCalendar(), secret: testSecret,
             participants: zip(1..., all).map { Versioned(version: DirectoryVersion($0), record: $1) }, permissions: [])
         for shard in shards {
-            var (builder, sequence) = (EntryBuilder(), shard.ledger.sequence)
+            var builder = EntryBuilder()
+            var sequence = shard.ledger.sequence
             _ = builder.add(update)
             _ = shard.apply(sequence.seal(&builder, wall: now, flush: false), term, nil)
         }
@@ -100,7 +101,8 @@ struct LossyNetwork {
             sequence += 1
             let (debtor, creditor) = (pick(Self.payers).id, pick(Self.payers).id)
             let id = TransactionID(debtor: debtor, instructing: debtor, day: today, sequence: sequence)
-            _ = submit(Instruction(id: id, kind: .payout, amount: 1 + random.below(60), currency: 156, creditor: creditor))
+            _ = submit(
+                Instruction(id: id, kind: .payout, amount: 1 + random.below(60), currency: 156, creditor: creditor))
         case 56...65: entry(on: pick(shards))
         default:
             let agent = below(2)
@@ -115,7 +117,9 @@ struct LossyNetwork {
         if !bank.openTransfers.isEmpty { lose() }
         _ = perform(.cutOff(directory.windows.open.next))
         var steps = 0
-        while bank.awaitsDifference || shards.contains(where: { $0.ledger.settledThrough.next < directory.windows.open }) {
+        while bank.awaitsDifference
+            || shards.contains(where: { $0.ledger.settledThrough.next < directory.windows.open })
+        {
             steps += 1
             try #require(steps < 2_000, "settlement stands still at \(agents[0].step)")
             switch try step(ofAgent: 0) {
@@ -127,7 +131,9 @@ struct LossyNetwork {
         for (transfer, _) in sent where bank.epoch > .zero { try send(transfer, isReplyLate: false) }
         #expect(bank.openTransfers.isEmpty)
         for owner in Self.banks.map(\.id) {
-            let positions = Self.payers.filter { $0.id.direct == owner }.map { home(of: $0.id).ledger.position(of: $0.id) }
+            let positions = Self.payers.filter { $0.id.direct == owner }.map {
+                home(of: $0.id).ledger.position(of: $0.id)
+            }
             #expect(positions.map { $0.prefunded + $0.settled }.reduce(0, +) == bank.money(of: owner), "bank \(owner)")
         }
     }
@@ -155,7 +161,8 @@ struct LossyNetwork {
     }
 
     private mutating func command(_ fill: (inout EntryBuilder) -> Void) -> WindowReply {
-        var (builder, sequence) = (EntryBuilder(), directory.sequence)
+        var builder = EntryBuilder()
+        var sequence = directory.sequence
         fill(&builder)
         return applyToDirectory(sequence.seal(&builder, wall: now, flush: false), term)
     }
@@ -173,13 +180,16 @@ struct LossyNetwork {
         return shard.ledger
     }
 
-    private mutating func submit(_ record: Instruction) -> RecordResult { entry(on: home(of: record.id.debtor), record) }
+    private mutating func submit(_ record: Instruction) -> RecordResult {
+        entry(on: home(of: record.id.debtor), record)
+    }
 
     /// One entry, with whatever has arrived for the shard.
     @discardableResult
     private mutating func entry(on shard: Shard, _ record: Instruction? = nil) -> RecordResult {
         let ledger = shard.ledger
-        var (builder, sequence) = (EntryBuilder(), ledger.sequence)
+        var builder = EntryBuilder()
+        var sequence = ledger.sequence
         if let record { builder.append(record) }
         for marker in ledger.dueMarkers(at: now) { _ = builder.add(marker) }
         for other in shards where other !== shard && below(3) > 0 {

@@ -40,7 +40,7 @@ struct StatementOptions: ParsableArguments {
         try Settlement.requireClosed(window, [report])
         let row = report.rows.first { $0.participant == participant }
         // After a loss, the report can have corrections, so it does not say when all payments are read.
-        let precedesLoss = try await report.epoch > .zero && client.precedesLoss(window)
+        let precedesLoss = report.epoch == .zero ? false : try await client.precedesLoss(window)
         // A closed window has no payments behind the present ends of the logs.
         let past = try await client.pastPayments(
             of: participant, [.debits, .credits], from: client.clearingShards, in: workspace,

@@ -230,7 +230,7 @@ struct WindowPositions: AsyncParsableCommand {
         guard let booking else {
             if let later = bookings.compactMap(\.difference).first(where: { $0.window > window }) {
                 throw LaunchError.failed(
-                    "window \(window) is settled with the difference after a loss: window \(later.window) has its message"
+                    "window \(window) is part of the difference after a loss: see window \(later.window)"
                 )
             }
             throw LaunchError.failed(
