@@ -16,7 +16,7 @@ public struct EventBatch: Sendable {
     /// Whether earlier events may be missing, because the cluster no longer keeps their business day.
     public let mayHaveGaps: Bool
     /// After a recovery from a disaster: the cluster has lost the events of this shard that you have received with a
-    /// later `decision.ledgerTime` than this. Reverse what you have booked from them, and only then book ``events``. A
+    /// later `decision.ledgerTime` than this. Reverse what you have booked from them. Such a batch has no events. A
     /// lost payment may be sent again, and then comes as a new event. `nil` = nothing was lost.
     public let lostAfter: WallTime?
 

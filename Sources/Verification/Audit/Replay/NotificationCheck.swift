@@ -4,7 +4,8 @@ import ClearingModel
 /// notified of an accepted payment, each of them once. Only the instructing participant is notified of a rejected one.
 /// Deposits and withdrawals have no payee.
 ///
-/// The journal contains results. A reservation is no result, but its end is one.
+/// The journal contains results. A reservation is no result, but its end is one. A notification that its subscriber
+/// was later told to be lost does not count.
 struct NotificationCheck {
     private static let hearers = ["payer", "payee", "institution"]
     private static let payee: UInt8 = 0b010
@@ -16,7 +17,13 @@ struct NotificationCheck {
     func run() {
         // For each shard, who was notified of each of its records. The bits are those of `JournalLine.roles`.
         var roles = replay.shards.map { [UInt8](repeating: 0, count: $0.model?.outcomes.ordinals.count ?? 0) }
-        journal.forEachLine { check($0, &roles) }
+        let losses = Dictionary(grouping: journal.losses(), by: \.shard)
+        journal.forEachLine { line in
+            let isTakenBack = losses[line.shard]?.contains {
+                $0.subscriber == line.subscriber && $0.number > line.number && $0.lostAfter! < line.ledgerTime
+            }
+            if isTakenBack != true { check(line, &roles) }
+        }
         for (shard, roles) in zip(replay.shards, roles) { findMissing(shard, roles) }
     }
 
