@@ -165,7 +165,7 @@ extension World {
     func order(_ request: some Request) -> UInt64 {
         let token = simulatedOperator.nextToken
         simulatedOperator.nextToken += 1
-        clients[parameters.clients].call(request, token: token, timeout: 2_000_000, in: self)
+        office.call(request, token: token, timeout: 2_000_000, in: self)
         return token
     }
 
@@ -195,6 +195,7 @@ extension World {
             simulatedOperator.changes.append(.participant(simulatedOperator.anyone()))
         }
         continueEdits()
+        continueRecovery()
         // The operator knows the true date. So this helps after an outage of days, and not if the clocks are wrong.
         for shard in machines.flatMap({ $0.engine?.shardsAwaitingDate ?? [] }) {
             order(OperateRequest(.confirmDate(shard: shard, today: day)))
