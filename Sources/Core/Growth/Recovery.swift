@@ -151,7 +151,8 @@ package struct Recovery: Sendable {
         if let map = plan?.map ?? newestMap { nodes = map.topology.nodes }
         func site(_ node: NodeID) -> TopologyNode? { nodes.first { $0.id == node } }
         if let source = unrestored.first, let node = site(source.node) { return step = .restore(source, node) }
-        let wanted = plan?.map.survivors.map(\.replica.node) ?? nodes.map(\.id)
+        // Once a shard has a leader again, empty disks join it, and soon belong to its quorum.
+        let wanted = (phase == .fencing ? plan?.map.survivors.map(\.replica.node) : nil) ?? nodes.map(\.id)
         if let next = wanted.first(where: { !asked.contains($0) }).flatMap(site) {
             let leads = sources.filter { $0.node == next.id }.map(\.shard)
             return step = .send(RecoveryRequest(to: next.id, map: plan?.map, leads: leads), next)
@@ -275,6 +276,8 @@ package struct Recovery: Sendable {
             unrestored = sources.filter(\.needsBackup)[...]
             return beginRound(.leading)
         }
+        // A disk that was given up may still run.
+        replies = entered
         // The directory begins the epoch after all others.
         let shards = map.topology.placements.map(\.shard)
         guard let late = shards.last(where: { leader(of: $0)?.epoch != epoch }) else {
