@@ -213,7 +213,10 @@ extension SimulatedClient {
         step(in: world) {
             // The request may be lost on its way, and so may the reply.
             if agent!.random.oneIn(10) { return agent!.memory.agent.received(nil) }
-            world.checker.settles(settlement.window, digest: settlement.digest)
+            if settlement.epoch >= agent!.bank.epoch {
+                world.checker.settles(
+                    settlement.window, digest: settlement.digest, isDifference: settlement.isCumulative)
+            }
             world.trace.add(
                 .notice, at: world.now, node: 0, 0, "the central bank is asked to settle window \(settlement.window)")
             let booking = try agent!.bank.settle(settlement, at: world.wallNow)

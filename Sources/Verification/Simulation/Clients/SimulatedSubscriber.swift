@@ -61,7 +61,8 @@ struct SimulatedListener {
     /// Takes back what is lost, and books what is new.
     fileprivate mutating func book(_ part: FeedPart) {
         let shard = part.shard.position
-        while let last = books.newest[shard], let time = part.lostAfter, received[last].line.decision.ledgerTime > time {
+        while let last = books.newest[shard], let time = part.lostAfter, received[last].line.decision.ledgerTime > time
+        {
             books.newest[shard] = received[last].previous
             RareEvent.notificationsTakenBack.happened()
         }

@@ -85,7 +85,9 @@ extension Checker {
         report(
             ElectedByQuorum.self, electedByQuorum.elected(iteration, ballot: { self.ballot(of: $0, for: iteration) }))
         // The first leader of a lost shard may lack entries. `OneHistory` says which ones.
-        guard iteration.engine.map.lostIn(iteration.shard) <= oneHistory.lostIn[iteration.shard.position] else { return }
+        guard iteration.engine.map.lostIn(iteration.shard) <= oneHistory.lostIn[iteration.shard.position] else {
+            return
+        }
         let reference = references[iteration.shard.position]
         report(LeaderCompleteness.self, leaderCompleteness.elected(iteration, reference: reference))
     }

@@ -66,7 +66,9 @@ extension Checker {
     /// Compares whole states of one shard. A replica that has applied every committed entry is compared with the model.
     /// Replicas are compared with each other at the newest applied index, now or when they reach it.
     private func compareStates(of shard: ShardID, _ running: [NodeTrack]) {
-        let held = running.filter { !isAstray($0, in: shard) }.compactMap { track in track.engine?.applied(in: shard).map { (track: track, applied: $0) } }
+        let held = running.filter { !isAstray($0, in: shard) }.compactMap { track in
+            track.engine?.applied(in: shard).map { (track: track, applied: $0) }
+        }
         guard let newest = held.map(\.applied).max(), newest > .zero else { return }
         var isCompared = false
         for (track, applied) in held where applied == newest {

@@ -72,9 +72,9 @@ extension Checker {
     // MARK: The central bank
 
     /// The settlement agent submits a window to the central bank, perhaps again.
-    package func settles(_ window: WindowID, digest: UInt64) {
+    package func settles(_ window: WindowID, digest: UInt64, isDifference: Bool = false) {
         guard violation == nil else { return }
-        report(SettledOnce.self, settledOnce.handedIn(window, digest: digest))
+        report(SettledOnce.self, settledOnce.handedIn(window, digest: digest, isDifference: isDifference))
     }
 
     /// Compares an account at the central bank with the ledger.

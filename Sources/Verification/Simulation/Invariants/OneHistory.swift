@@ -1,6 +1,7 @@
 import Audit
 import ClearingModel
 import Client
+import Engine
 import Raft
 import Wire
 
@@ -103,6 +104,7 @@ extension Checker {
         references[shard.position].cut(after: shared)
         commits.removeAll { $0.shard == shard && $0.index > shared }
         replay = newReplay()
+        replay.announce(map.epoch)
         products.forget()
         closedWindows.forget()
         for (shard, index) in commits {

@@ -134,7 +134,8 @@ package struct WorldParameters: Sendable {
         it.retainedClosedDays = random.pick([0, 1, 2])
         // These are drawn further down, so that older seeds keep their worlds.
         let later: [FaultKind] =
-            [.slowReader, .clocksBack, .clocksWrongAtStart, .slowReads, .runDamage] + FaultKind.growth + FaultKind.losses
+            [.slowReader, .clocksBack, .clocksWrongAtStart, .slowReads, .runDamage] + FaultKind.growth
+            + FaultKind.losses
         it.faultKinds = FaultKind.allCases.filter { !later.contains($0) && random.below(5) < 2 }
         it.faults = Int(random.below(30))
         it.isBeyondBudget = random.below(10) == 0

@@ -53,7 +53,9 @@ extension World {
         guard !isHealing else { return }
         var random = SeededRandom(seed: fault.seed)
         let isKnown = clients.allSatisfy { $0.core.topology.nodes.contains { map.topology.node($0.id) != nil } }
-        guard isKnown, !disaster.wantsRecovery, let machine = spares.filter({ $0.replica != nil }).randomElement(using: &random) else {
+        guard isKnown, !disaster.wantsRecovery,
+            let machine = spares.filter({ $0.replica != nil }).randomElement(using: &random)
+        else {
             return heal(fault, after: 500_000) { self.bringBack(fault) }
         }
         if !random.oneIn(3) { wipe(machine, downFor: fault.lasts / 4) }
@@ -115,7 +117,8 @@ extension World {
     /// A node whose disk may be damaged or lost now.
     func victim(_ random: inout SeededRandom) -> Machine? {
         guard !disaster.isOpen || parameters.isBeyondBudget,
-            let machine = victims.randomElement(using: &random).map({ machines[$0] }) else { return nil }
+            let machine = victims.randomElement(using: &random).map({ machines[$0] })
+        else { return nil }
         return machine.replica != nil && machine.unmounted == nil && !machine.isDeadForEver ? machine : nil
     }
 

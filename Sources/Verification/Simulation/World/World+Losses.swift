@@ -46,7 +46,9 @@ extension World {
 
     /// Whether every shard has a voter with an undamaged disk elsewhere.
     private func maySurvive(without lost: [Int]) -> Bool {
-        guard !lost.isEmpty, disaster.imageEpoch == nil, machines.allSatisfy({ $0.unmounted == nil }) else { return false }
+        guard !lost.isEmpty, disaster.imageEpoch == nil, machines.allSatisfy({ $0.unmounted == nil }) else {
+            return false
+        }
         return checker.members.allSatisfy { members in
             members.voters.contains { voter in
                 let one = machine(voter.node)
@@ -147,9 +149,12 @@ extension World {
         let sources = plan.sources.map { "\($0.shard) from node \($0.node) after \($0.end.index)" }
         trace.add(.fault, at: now, node: 0, plan.map.number, "epoch \(plan.map.epoch) is planned, with \(sources)")
         disaster.recorded = max(disaster.recorded, plan.map.epoch)
+        clients.last?.agent?.record(plan.map.epoch)
         (disaster.isOpen, disaster.wantsRecovery) = (true, true)
         // A lost directory may have given incarnations that nobody else knows. They may be given again.
-        let survivors = machines.compactMap(\.replica).filter { disk in plan.map.survivors.contains { $0.replica == disk } }
+        let survivors = machines.compactMap(\.replica).filter { disk in
+            plan.map.survivors.contains { $0.replica == disk }
+        }
         func isUnknown(_ disk: ReplicaID) -> Bool {
             !survivors.contains(disk) && disk.incarnation >= plan.map.incarnation(of: disk.node)
         }

@@ -38,7 +38,8 @@ extension World {
         let called = machines[link.first].node
         // Old images must not form a quorum before they have entered the next epoch.
         let isKeptApart = caller.map.epoch == disaster.imageEpoch
-        if isKeptApart || caller.isConnected(to: called) || caller.isDropped || caller.map.topology.node(called) == nil {
+        if isKeptApart || caller.isConnected(to: called) || caller.isDropped || caller.map.topology.node(called) == nil
+        {
             links[index].failures = 0
             return redial(index, after: 500_000)
         }

@@ -121,7 +121,8 @@ extension World {
         }
         simulatedOperator.isChanging = false
         simulatedOperator.restoreParticipants()
-        guard recovers(), prefundsEnough(), takesUpWork(), parameters.mayLoseNodes, !areHarmedDead, parameters.budget > 0,
+        guard recovers(), prefundsEnough(), takesUpWork(), parameters.mayLoseNodes, !areHarmedDead,
+            parameters.budget > 0,
             faultRandom.oneIn(3), hasAllVoters, !disaster.isOpen
         else { return }
         trace.add(.phase, at: now, node: 0, 0, "others stay dead")

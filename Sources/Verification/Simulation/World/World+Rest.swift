@@ -34,7 +34,9 @@ extension World {
             }
             let version = statuses.map(\.status.directoryVersion).max() ?? .zero
             if placement.shard.isDirectory { directoryVersion = version }
-            if version != directoryVersion { list.append("shard \(placement.shard) has the directory's version \(version)") }
+            if version != directoryVersion {
+                list.append("shard \(placement.shard) has the directory's version \(version)")
+            }
             if Set(statuses.map(\.status.applied)).count > 1 {
                 let replicas = statuses.map { node, status in
                     "node \(node) \(status.part) in term \(status.term) \(status.applied) of \(status.commit)"
