@@ -327,7 +327,7 @@ extension RealProcesses {
 
 extension LocalCluster {
     /// Submits payments, which must be accepted.
-    fileprivate func pay(_ payments: [Payment]) throws {
+    func pay(_ payments: [Payment]) throws {
         for payment in payments {
             let outcome = try submit(payment)
             guard outcome.code == 0 else { throw Failure("\(outcome)") }
