@@ -171,7 +171,7 @@ let package = Package(
         tests("LedgerTests", ["TestKit"]),
         tests("LocalClusterTests", ["LocalCluster"]),
         tests("LogStoreTests", ["TestKit"], settings: strict),
-        tests("MonitoringTests", ["Cards", "Gateway", "Node", "Yams"]),
+        tests("MonitoringTests", ["Admin", "Cards", "Gateway", "Node", "Yams"]),
         tests("NodeTests", ["Node", "TestKit"]),
         tests("OversightTests", ["Oversight", "Settlement"]),
         tests("RaftTests", ["Raft"], resources: [.copy("Scripts")], settings: strict),

@@ -1,3 +1,4 @@
+import Backup
 import ClearingModel
 import Growth
 import LocalCluster
@@ -12,9 +13,11 @@ package struct Recoverer: Sendable {
     package var lost: [NodeID] = []
     /// Whether an epoch begins also if every shard has a leader.
     package var isForced = false
-    /// A verified backup, and the function that gives a node what this backup has more.
-    package var backup:
-        (content: Recovery.Backup, restore: @Sendable (Recovery.Source, TopologyNode) async throws -> Void)?
+    /// The directory of a backup. A lost shard goes on from there if the nodes have less.
+    package var backup: String?
+    /// Whether all disks must be empty, or from an interrupted restore.
+    package var needsEmptyDisks = false
+    package var progress: @Sendable (String) -> Void = { _ in }
     /// How long the nodes may take after the confirmation, and after each restored shard.
     package var timeout = Duration.seconds(120)
 
@@ -25,12 +28,16 @@ package struct Recoverer: Sendable {
     package func run(confirm: (Recovery.Plan) async throws -> Void) async throws -> Recovery.Plan? {
         let (probe, known) = (try NodeProbe(workspace), try workspace.topology())
         let state = try workspace.state()
+        let files = backup.map(BackupDirectory.init)
+        if let backup { progress("verifying the backup in \(backup)") }
+        let verified = try files.map { try VerifiedBackup($0, cluster: known.cluster) }
+        var epoch = Epoch.zero
         // On this machine, a node is lost if it is stopped and its data is gone.
         let running = try workspace.isElsewhere() ? nil : workspace.supervision()?.runningNodes ?? []
         let withData = try running == nil ? [] : workspace.stoppedWithData()
         let gone = state.nodes.map(\.nodeID).filter { running?.contains($0) == false && !withData.contains($0) }
         var recovery = Recovery(
-            nodes: known.nodes, lost: running == nil ? lost : gone, backup: backup?.content, isForced: isForced,
+            nodes: known.nodes, lost: running == nil ? lost : gone, backup: verified?.content, isForced: isForced,
             recorded: try workspace.centralBank().epoch, number: .random(in: 1 ... .max), now: Clocks.monotonic())
         var deadline: ContinuousClock.Instant?
         while true {
@@ -52,7 +59,14 @@ package struct Recoverer: Sendable {
                 try await Task.sleep(for: .milliseconds(100))
                 recovery.resume(now: Clocks.monotonic())
             case .confirm(let plan):
+                // No directory has led in the epoch of an interrupted restore.
+                let saved = verified?.content.ends.first?.term.epoch ?? .zero
+                if needsEmptyDisks, let living = plan.map.survivors.first(where: { $0.since <= saved }) {
+                    throw isLiving(living.replica.node)
+                }
                 try await confirm(plan)
+                epoch = plan.map.epoch
+                try files?.save(plan.map)
                 try await workspace.atCentralBank { $0.record(plan.map.epoch) }
                 // Two of these disks could be a quorum until they hear of the epoch. So they must not even start.
                 try workspace.update { state in
@@ -61,14 +75,35 @@ package struct Recoverer: Sendable {
                 recovery.confirm()
                 deadline = .now + timeout
             case .restore(let source, let node):
-                try await backup?.restore(source, known.node(node.id) ?? node)
+                progress("restoring \([source.shard].named) on node \(node.id)")
+                var restore = BackupRestore(source, epoch: epoch, from: verified!)
+                while case .send(let request) = restore.step {
+                    try Task.checkCancellation()
+                    let reply = await probe.call(request, to: known.node(node.id) ?? node)
+                    if case .failure(let error) = reply {
+                        guard case .unreachable = error else {
+                            throw LaunchError.failed("\(error). Repeat the command")
+                        }
+                        try await Task.sleep(for: .seconds(1))
+                    }
+                    restore.heard(try? reply.get())
+                }
+                if case .failed(let error) = restore.step { throw error }
                 recovery.restored()
                 deadline = .now + timeout
+            case .done(nil) where needsEmptyDisks: throw isLiving(nil)
             case .done(let plan): return plan
             case .refused(let refusal):
                 throw LaunchError.failed(try text(of: refusal, stopped: withData))
             }
         }
+    }
+
+    private func isLiving(_ node: NodeID?) -> LaunchError {
+        .failed(
+            (node.map { "node \($0) has data" } ?? "every shard has a leader")
+                + ", and a restore needs empty disks. Nothing was changed. For single shards, see 'suanpan cluster "
+                + "recover --backup DIR\(flag)'")
     }
 
     /// Follows every command that a message suggests, so that the command finds this cluster.

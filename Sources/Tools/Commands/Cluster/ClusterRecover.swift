@@ -25,6 +25,8 @@ struct ClusterRecover: AsyncParsableCommand {
     var copiedBack = false
     @Option(help: "On several machines: a node whose disk is gone. Name each unresponsive node.")
     var lost: [UInt32] = []
+    @Option(help: "A backup. A lost shard goes on from it if the nodes have less.", completion: .directory)
+    var backup: String?
     @Option(help: "How long to wait for the nodes.") var timeout = DurationOption(seconds: 120)
     @OptionGroup var output: OutputOptions
 
@@ -32,7 +34,8 @@ struct ClusterRecover: AsyncParsableCommand {
         let workspace = location.workspace
         var recoverer = Recoverer(workspace)
         (recoverer.lost, recoverer.isForced) = (lost.map { NodeID($0) }, copiedBack)
-        recoverer.timeout = timeout.duration
+        (recoverer.timeout, recoverer.backup) = (timeout.duration, backup)
+        recoverer.progress = { Terminal.note($0) }
         try await resumable { [recoverer] in
             Terminal.note("looking for shards without a leader")
             let done = try await recoverer.run { plan in
@@ -91,10 +94,9 @@ struct RecoveryPreview: Encodable {
         return Table(
             ["shard", "replicas left", "recovers from", "last entry", "last decision (UTC)"],
             rows: shards.map { shard in
-                let time = WallTime(rawValue: shard.ledgerTime)
-                return [
+                [
                     "\(shard.id)", "\(shard.replicasLeft)", shard.fromBackup ? "the backup" : "node \(shard.node)",
-                    "\(shard.lastIndex)", time == .zero ? "none" : "\(time.date) \(time.timeOfDay.dropLast(4))",
+                    "\(shard.lastIndex)", WallTime(shard.ledgerTime).decision,
                 ]
             }
         ).text

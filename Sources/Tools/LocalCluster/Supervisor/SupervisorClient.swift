@@ -18,7 +18,11 @@ package struct SupervisorClient: Sendable {
     // MARK: - Processes
 
     /// Starts the nodes, banks and gateways that do not run, and does not wait for them.
-    package func startAll() async throws { try await send(.startAll) }
+    /// - Parameter forRestore: whether all disks of a founded cluster may be empty.
+    package func startAll(forRestore: Bool = false) async throws {
+        if !forRestore, workspace.hasCluster { try workspace.requireData() }
+        try await send(.startAll)
+    }
 
     /// Ends all faults, and stops all children but the console. Returns the nodes that had to be killed.
     @discardableResult
