@@ -80,6 +80,11 @@ extension Engine {
     /// The current state hashes of all groups, to compare replicas. O(state).
     package func stateHashes() -> [StateHash] { groups.all.filter { !$0.lacksState }.map(\.stateHash) }
 
+    /// That of a clearing shard's ledger, after the last applied entry.
+    package func runningHash(of shard: ShardID) -> UInt64? {
+        groups[shard].flatMap { $0.lacksState ? nil : $0.clearing?.ledger.runningHash }
+    }
+
     var unsyncedBytes: Int { log.unsyncedBytes }
 
     /// Number of records that this node's leaders have accepted and not applied yet.

@@ -165,6 +165,8 @@ package struct AuditReport: Codable, Hashable, Sendable {
     package var nodesRead = 0
     /// Number of checkpoints whose running hash was compared with the replay.
     package var checkpointsCompared = 0
+    /// With a backup: number of running replicas whose running hash was compared with the replay.
+    package var replicasCompared = 0
     /// Number of run files that were read, on all nodes.
     package var runsChecked = 0
     /// Number of slots and refund rows from before the replay's start that no run could confirm.
@@ -179,6 +181,6 @@ package struct AuditReport: Codable, Hashable, Sendable {
         case unknownAccepted, unknownRejected, unknownNeverDecided, notifications, wrongNotifications
         case missingNotifications, problems, problemCount, unchecked, uncheckedCount, overRefunds, overRefundCount
         case notes, noteCount, shards, openWindow, settledWindow, closedWindow, balances, cash, nodesRead
-        case checkpointsCompared, runsChecked, takenAsGiven, leftOut, epoch
+        case checkpointsCompared, runsChecked, takenAsGiven, leftOut, epoch, replicasCompared
     }
 }

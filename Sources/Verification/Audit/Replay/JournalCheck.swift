@@ -8,6 +8,8 @@ final class JournalCheck {
     private let findings: Findings
     /// How many acknowledged decisions each epoch has lost.
     private var lostIn: [Epoch: Int] = [:]
+    /// How many came after the end of a backup.
+    private var afterEnd = 0
 
     init(journal: JournalFile, replay: Replay, findings: Findings) {
         (self.journal, self.replay, self.findings) = (journal, replay, findings)
@@ -29,6 +31,11 @@ final class JournalCheck {
             findings.note(
                 "\(journal.path): epoch \(epoch) has lost \(count.counted("acknowledged decision")). Their "
                     + "institutions must send them again; --lost lists them")
+        }
+        if afterEnd > 0 {
+            findings.unchecked(
+                "\(journal.path): the backup ends before \(afterEnd.counted("acknowledged decision")). A restore "
+                    + "would lose them; --lost lists them")
         }
         guard beforeStart > 0 else { return }
         findings.unchecked(
@@ -97,6 +104,7 @@ final class JournalCheck {
         findings.report.missing += 1
         findings.report.lost.append(TransactionID(line.id))
         if let epoch = shard?.model?.epoch(thatLost: line.ledgerTime) { return lostIn[epoch, default: 0] += 1 }
+        if replay.isBackup, line.ledgerTime > shard?.model?.ledgerTime ?? .max { return afterEnd += 1 }
         let elsewhere = shard?.log.node(with: line.id, index: line.index, slot: Int(line.slot))
         findings.problem(
             "\(name(line)): acknowledged in \(line.place), and \(why): an acknowledged decision is lost"

@@ -42,6 +42,7 @@ struct NotificationCheck {
         let shard = replay.shard(line.shard)
         // Either the entry is past its retention, or nobody knows what the log has there.
         if let shard, line.index <= shard.start || !shard.isComplete { return }
+        if let shard, replay.isBackup, line.index > shard.index { return }
         let mayBeLost = shard?.model?.epoch(thatLost: line.ledgerTime) != nil
         let slot = Int(clamping: line.slot)
         guard let outcomes = shard?.model?.outcomes, case .decided(let code?) = line.answer,
