@@ -107,7 +107,7 @@ struct BackupTests {
     }
 
     private var problems: [BackupError] {
-        do { _ = try VerifiedBackup(files) } catch { return error.all }
+        do { _ = try VerifiedBackup(files, cluster: cluster.topology.cluster) } catch { return error.all }
         return []
     }
 
@@ -187,7 +187,7 @@ struct BackupTests {
             }
         }
         var other = try VerifiedBackup(files).content.map
-        (other.topology.cluster.low, other.number) = (other.topology.cluster.low &+ 1, 0)
+        (other.topology.cluster.low, other.number) = (other.topology.cluster.low &+ 1, other.number + 1)
         try files.save(other)
         #expect(!problems.isEmpty && problems.allSatisfy { if case .foreign = $0 { true } else { false } })
         files.files = good

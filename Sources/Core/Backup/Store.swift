@@ -19,13 +19,17 @@ struct Store {
     /// The first file that goes on from the start of each history.
     private var firstFiles: [ShardID: String] = [:]
 
-    /// - Parameter cluster: the one that the files must belong to; `nil` = that of the first map.
+    /// - Parameter cluster: the one that the files must belong to; `nil` = that of the newest map.
     init(_ files: any BackupFiles, cluster: ClusterID?) throws(BackupError) {
         self.files = files
         let names = try files.names().sorted()
-        for name in names where Name.numbers(in: name, of: "map") != nil {
+        for name in names.reversed() where Name.numbers(in: name, of: "map") != nil {
             guard let file: Envelope<ClusterMap> = read(name) else { continue }
-            if cluster ?? file.cluster == file.cluster { map = file.head } else { problems.append(.foreign(name)) }
+            if cluster ?? file.cluster == file.cluster {
+                map = map ?? file.head
+            } else {
+                problems.append(.foreign(name))
+            }
         }
         let present = Set(names)
         for name in names where Name.numbers(in: name, of: "base") != nil {
