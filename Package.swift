@@ -134,7 +134,7 @@ let package = Package(
             ]),
         library("Tools/Admin", ["Backup", "LocalCluster", "Meters"]),
         library("Tools/Console", ["Embedded", "LocalCluster", "Reports", "Workload"]),
-        library("Tools/Experiments", ["Audit", "Embedded", "Participants", "Reports"]),
+        library("Tools/Experiments", ["Admin", "Audit", "Embedded", "Participants", "Reports"]),
         library(
             "Tools/Commands",
             [
