@@ -213,7 +213,15 @@ package struct Recovery: Sendable {
         let sources = try lost.map { shard throws(Refusal) in try choose(shard, old) }
         var map = old
         (map.number, map.recovery) = (Term.start(of: epoch).next.rawValue, number)
-        map.losses += sources.map { ClusterMap.Loss($0.shard, in: epoch, kept: $0.end.index) }
+        map.losses += sources.map { source in
+            var loss = ClusterMap.Loss(source.shard, in: epoch, kept: source.end.index)
+            let usable = survivors.compactMap { $0[source.shard] }.filter(\.isUsable)
+            // A backup has only committed entries.
+            if !source.needsBackup, let best = usable.max(by: { $0.applied < $1.applied }) {
+                (loss.certain, loss.certainAt) = (best.applied, best.end.ledgerTime)
+            }
+            return loss
+        }
         map.survivors = []
         var lostDisks: [ReplicaID] = []
         for node in old.topology.nodes.map(\.id) {

@@ -43,6 +43,8 @@ extension ClusterMap.Loss: WireStruct {
         try coder.field(&shard)
         try coder.field(&epoch)
         try coder.field(&kept)
+        try coder.field(&certain)
+        try coder.field(&certainAt)
     }
 }
 

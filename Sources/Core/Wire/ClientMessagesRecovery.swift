@@ -70,8 +70,13 @@ public struct RecoveryReply: ClientMessage, Hashable {
         public var epoch: Epoch
         /// Those of the newest membership in its log.
         public var voters: [ReplicaID]
+        /// The ordinal after the entry of `end.ledgerTime`.
+        public var applied: Ordinal
 
-        public init(end: LogEnd, isUsable: Bool, leads: Bool, epoch: Epoch, voters: [ReplicaID]) {
+        public init(
+            end: LogEnd, isUsable: Bool, leads: Bool, epoch: Epoch, voters: [ReplicaID], applied: Ordinal = .zero
+        ) {
+            self.applied = applied
             (self.end, self.isUsable, self.leads, self.epoch, self.voters) = (end, isUsable, leads, epoch, voters)
         }
 
@@ -83,6 +88,7 @@ public struct RecoveryReply: ClientMessage, Hashable {
             try coder.field(&leads, "leading replica")
             try coder.field(&epoch)
             try coder.list(&voters, countAs: UInt8.self, "voters", atMost: Limits.maximumMembers)
+            try coder.field(&applied)
         }
     }
 

@@ -30,7 +30,7 @@ extension Engine {
                     group.shard, index: group.raft.lastIndex, term: group.raft.lastTerm,
                     ledgerTime: group.lastLedgerTime),
                 isUsable: group.raft.isRecoverable, leads: group.isReady, epoch: group.ledger.epoch,
-                voters: group.raft.membership.voters)
+                voters: group.raft.membership.voters, applied: group.clearing?.ledger.nextOrdinal ?? .zero)
         }
         send(RecoveryReply(me, map: map, replicas: replicas), to: reply)
     }

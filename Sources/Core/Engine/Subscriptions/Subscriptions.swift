@@ -71,7 +71,7 @@ final class Subscriptions {
             return refuse(.unavailable, "the cursor is of epoch \(subscription.epoch), which this node does not have")
         }
         let end = shard.ledger.nextOrdinal
-        let loss = loss(before: subscription, in: shard.ledger)
+        let loss = loss(before: subscription, in: shard.ledger, engine.map)
         let next = loss?.nextOrdinal ?? subscription.next
         if next > end, next != Subscribe.now {
             // Another replica may have applied more. Only the leader knows the end for certain.
@@ -103,12 +103,17 @@ final class Subscriptions {
     }
 
     /// The point to which a cursor goes back; `nil` = the shard has everything before the cursor.
-    private func loss(before subscription: Subscribe, in ledger: ShardLedger) -> EpochStart? {
+    private func loss(before subscription: Subscribe, in ledger: ShardLedger, _ map: ClusterMap) -> EpochStart? {
         #if SUANPAN_MUTATIONS
             if Mutation.active == .reuseCursor { return nil }
         #endif
         guard subscription.epoch < ledger.epoch, subscription.next != Subscribe.now else { return nil }
-        let shared = ledger.lastShared(with: subscription.epoch)
+        var shared = ledger.lastShared(with: subscription.epoch)
+        for loss in map.losses
+        where loss.shard == subscription.shard && loss.epoch > subscription.epoch && loss.certain <= shared.nextOrdinal
+        {
+            (shared.nextOrdinal, shared.ledgerTime) = (loss.certain, min(shared.ledgerTime, loss.certainAt))
+        }
         return subscription.next > shared.nextOrdinal ? shared : nil
     }
 

@@ -64,14 +64,13 @@ package struct RecallPage: WireStruct {
 extension ShardLedger {
     /// What a directory may lack that has kept everything up to `after`. All replicas give the same pages.
     package func recallPage(after: DirectoryVersion, from position: Int) -> RecallPage {
-        // A restore can bring back a history that an earlier recall has not seen. Its lower versions may be unknown too.
-        let known = directoryCursor.epoch < after.epoch ? 0 : after.rawValue
+        // Also records with lower versions may be unknown: the kept log may end with entries of a deposed leader.
         var all: [Versioned<DirectoryChange>] = []
-        for slot in accounts.slotsByID() where accounts.rows[slot].version > known {
+        for slot in accounts.slotsByID() {
             let row = accounts.rows[slot]
             all.append(Versioned(version: DirectoryVersion(row.version), record: .participant(row.participant)))
         }
-        for slot in permissions.slotsByKey() where permissions.rows[slot].version > known {
+        for slot in permissions.slotsByKey() {
             let row = permissions.rows[slot]
             all.append(Versioned(version: DirectoryVersion(row.version), record: .permission(row.permission)))
         }

@@ -52,7 +52,7 @@ struct MapBytes {
         if Term(number).epoch > .zero {
             _ = try reader.take(8, "the number of a recovery")
             try list(of: 10)
-            try list(of: 12)
+            try list(of: 28)
         }
         try reader.end("a map")
     }
