@@ -85,11 +85,12 @@ package struct SupervisorClient: Sendable {
     /// Returns as soon as the fault has its effect. Without a duration, it lasts until somebody heals it.
     ///
     /// - Parameter endsWithCaller: whether the supervisor also heals it when this process ends, in whatever way.
+    /// - Parameter acceptsLoss: whether a wipe may take most disks of a shard.
     package func inject(
-        _ fault: Fault, for duration: Duration? = nil, endsWithCaller: Bool = false
+        _ fault: Fault, for duration: Duration? = nil, endsWithCaller: Bool = false, acceptsLoss: Bool = false
     ) async throws -> ActiveFault {
         let (active, connection): (ActiveFault, _) =
-            try await call(.inject(fault, duration: duration, endsWithCaller: endsWithCaller))
+            try await call(.inject(fault, duration: duration, endsWithCaller: endsWithCaller, acceptsLoss: acceptsLoss))
         if endsWithCaller { Thread.detachNewThread { connection.awaitEnd() } }
         return active
     }
