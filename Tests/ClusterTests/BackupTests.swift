@@ -33,6 +33,7 @@ extension RealProcesses {
         try cluster.mustRun(["payment", "refund", "\(payment.id)", "--amount", "32.00"])
         let next = try cluster.start("backup", target)
         try next.awaitWhileRunning("a current backup") { next.error.contains("is current") }
-        #expect(try cluster.mustRun(["backup", "verify", target]).out.contains("epoch 1"))
+        let verified = try Outcome(of: [LocalCluster.binary(), "backup", "verify", target])
+        #expect(verified.code == 0 && verified.out.contains("epoch 1"), "\(verified)")
     }
 }

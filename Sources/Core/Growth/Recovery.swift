@@ -184,17 +184,23 @@ package struct Recovery: Sendable {
 
     private mutating func endSurvey() throws(Refusal) -> Step {
         let silent = nodes.map(\.id).filter { node in !replies.contains { $0.replica.node == node } }
-        guard let map = newestMap else { throw silent.isEmpty ? .nothingLeft(.directory) : .silent(silent) }
+        let unnamed = silent.filter { !lost.contains($0) }
+        // A node may still read its log.
+        let mayWait = now - began < Self.outage
+        guard let map = newestMap else {
+            guard unnamed.isEmpty || !mayWait else { return .pause }
+            throw unnamed.isEmpty ? .nothingLeft(.directory) : .silent(unnamed)
+        }
         let shards = map.topology.placements.map(\.shard)
         let leaderless = shards.filter { leader(of: $0) == nil }
         let mayElect = leaderless.contains { shard in survivors.contains { $0[shard].map(hasQuorum) ?? false } }
-        if mayElect, now - began < Self.outage { return .pause }
+        if mayWait, mayElect || !leaderless.isEmpty && !unnamed.isEmpty { return .pause }
         // The central bank or the backup may know an epoch that was interrupted, or that old disk images lack.
         let epoch = max(map.epoch, recorded)
         guard isForced || !leaderless.isEmpty || survivors.allSatisfy({ $0.map?.epoch != epoch }) else {
             return .done(nil)
         }
-        if case let unnamed = silent.filter({ !lost.contains($0) }), !unnamed.isEmpty { throw .silent(unnamed) }
+        guard unnamed.isEmpty else { throw .silent(unnamed) }
         for reply in survivors {
             let node = reply.replica.node
             if lost.contains(node) { throw .running(node) }

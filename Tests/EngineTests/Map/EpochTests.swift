@@ -57,7 +57,7 @@ struct EpochTests {
         for node in [Self.one, Self.two] { scenario.cluster.kill(node) }
         #expect(scenario.recover(lost: [Self.one]) == .refused(.silent([Self.two])))
         scenario.restart(scenario.machine(3), wiped: true)
-        #expect(scenario.recover(lost: [Self.one, Self.two]) == .refused(.silent([Self.one, Self.two])))
+        #expect(scenario.recover(lost: [Self.one, Self.two]) == .refused(.nothingLeft(.directory)))
         #expect(scenario.cluster.machines.allSatisfy { !$0.has(.epochBegins) })
     }
 
