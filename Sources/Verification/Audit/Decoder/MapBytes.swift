@@ -6,6 +6,8 @@ struct MapBytes {
     var founding: UInt64
     /// Without nodes. It has the first placements, because they give the directory its room for participants.
     var topology: ClusterTopology
+    /// For each loss of a quorum: the ledger time up to which the kept log was known to be committed.
+    var losses: [(shard: Int, epoch: Epoch, certainAt: UInt64)] = []
 
     var cluster: ClusterID { topology.cluster }
     var firstPlacements: [Placement] { topology.placements }
@@ -52,7 +54,12 @@ struct MapBytes {
         if Term(number).epoch > .zero {
             _ = try reader.take(8, "the number of a recovery")
             try list(of: 10)
-            try list(of: 28)
+            for _ in 0..<(try reader.take(UInt16.self)) {
+                let (shard, epoch) = try (Int(reader.take(UInt16.self)), Epoch(reader.take()))
+                _ = try reader.take(8, "the last kept index")
+                let (ordinal, time) = try (reader.take(UInt64.self), reader.take(UInt64.self))
+                if ordinal < .max { losses.append((shard, epoch, time)) }
+            }
         }
         try reader.end("a map")
     }

@@ -39,7 +39,7 @@ final class DirectoryModel {
     private var secretSince = UInt64.max
 
     /// `nil` = the first map, which is in no entry.
-    private var map: MapBytes?
+    private(set) var map: MapBytes?
 
     /// The windows do not belong to any version.
     let windows: WindowBook

@@ -48,7 +48,11 @@ extension ShardModel {
 
     /// The epoch that explains why the log has no entry with this ledger time; `nil` if none does.
     func epoch(thatLost time: UInt64) -> Epoch? {
-        epochStarts.first { $0.ledgerTime < time && time < $0.resumedAt }?.epoch
+        epochStarts.first { start in
+            // The kept log may end with entries of a deposed leader, which are later than the lost ones.
+            let loss = directory.map?.losses.first { $0.shard == shard && $0.epoch == start.epoch }
+            return min(start.ledgerTime, loss?.certainAt ?? .max) < time && time < start.resumedAt
+        }?.epoch
     }
 
     /// Closes the next batch of totals. In a new epoch, each stream begins with them.
