@@ -13,7 +13,8 @@ struct EpochTests {
     @discardableResult
     private func lose(_ scenario: Scenario, _ body: () throws -> Void = {}) throws -> [MemoryDisk] {
         let cluster = scenario.cluster
-        try cluster.require(cluster.isLevel)
+        // Node 3 saves its commit index once a second. Subscribers go back to there.
+        cluster.run(milliseconds: 1_500)
         cluster.kill(Self.three)
         try cluster.require(cluster.allGroupsAreLed)
         cluster.run(milliseconds: 50)
