@@ -34,8 +34,7 @@ extension Run {
         await meter.read(children.filter { $0.node.map { nodes.contains($0.rawValue) } ?? true })
         let active: ActiveFault
         do {
-            let acceptsLoss = testbed.isOwn && experiment.scenario.acceptsLoss
-            active = try await supervisor.inject(fixed.fault, endsWithCaller: true, acceptsLoss: acceptsLoss)
+            active = try await supervisor.inject(fixed.fault, endsWithCaller: true)
         } catch let error as LaunchError {
             timeline.finish(step.number, at: clock.now)
             return try await miss(step, "\(error)")
