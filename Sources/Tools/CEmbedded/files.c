@@ -173,6 +173,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/rolling-restart-under-load.yaml"
     NEXT("scenarios/three-disks-replaced.yaml")
 #embed "../../../cluster/scenarios/three-disks-replaced.yaml"
+    NEXT("scenarios/two-disks-lost.yaml")
+#embed "../../../cluster/scenarios/two-disks-lost.yaml"
     NEXT("systemd/suanpan-gateway.service")
 #embed "../../../cluster/systemd/suanpan-gateway.service"
     NEXT("systemd/suanpan-node@.service")

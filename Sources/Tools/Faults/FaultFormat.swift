@@ -53,6 +53,9 @@ struct FaultFormat {
         case .rebalance:
             _ = try value.choice("rebalance", of: ["all"])
             return .rebalance
+        case .recover:
+            _ = try value.choice("recover", of: ["all"])
+            return .recover
         }
     }
 
@@ -243,7 +246,7 @@ extension FaultFormat {
         case .addNode(let cities, let rebalance):
             let list = cities.count == 1 ? Node(cities[0]) : Node(cities.map { Node($0) }, .implicit, .flow)
             return [.init(name, rebalance ? list : Node(line: [.init("city", list), .init("rebalance", false)]))]
-        case .rebalance: return [.init(name, "all")]
+        case .rebalance, .recover: return [.init(name, "all")]
         case .partition(let links), .reset(let links):
             let fields = fields(of: links)
             return [.init(name, fields[0].key == "node" ? fields[0].value! : Node(line: fields)), end]

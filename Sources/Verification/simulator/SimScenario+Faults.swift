@@ -54,7 +54,7 @@ extension SimScenario {
             return (.addNode, aim)
         case .decommission(let target): return (.decommission, try aim(target))
         case .rebalance: return (.rebalance, try aim(.all))
-        case .bank, .centralBank, .gateway, .day:
+        case .bank, .centralBank, .gateway, .day, .recover:
             throw ConfigurationError(
                 file: file, problem: "a scenario cannot aim the fault '\(fault.kind.rawValue)' in the simulator",
                 remedy: "leave it out. Without --scenario, simulated banks and the central bank fail at random")

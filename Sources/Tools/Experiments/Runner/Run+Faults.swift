@@ -34,7 +34,8 @@ extension Run {
         await meter.read(children.filter { $0.node.map { nodes.contains($0.rawValue) } ?? true })
         let active: ActiveFault
         do {
-            active = try await supervisor.inject(fixed.fault, endsWithCaller: true)
+            let acceptsLoss = testbed.isOwn && experiment.scenario.acceptsLoss
+            active = try await supervisor.inject(fixed.fault, endsWithCaller: true, acceptsLoss: acceptsLoss)
         } catch let error as LaunchError {
             timeline.finish(step.number, at: clock.now)
             return try await miss(step, "\(error)")

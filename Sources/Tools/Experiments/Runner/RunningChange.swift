@@ -1,11 +1,13 @@
+import Admin
 import ClearingModel
 import Faults
 import LocalCluster
+import Participants
 import SuanpanClient
 import Synchronization
 import Text
 
-/// A step that adds, decommissions or rebalances nodes. It has a task of its own, so faults go on meanwhile.
+/// A step that adds, decommissions or rebalances nodes, or that recovers from a loss. It has a task of its own, so faults go on meanwhile.
 struct RunningChange {
     /// What the task has seen.
     struct State {
@@ -35,7 +37,7 @@ struct RunningChange {
     /// - Parameter step: it must name its nodes (`Fault.fixed`).
     init?(_ step: Scenario.Step, _ status: ClusterStatus, in workspace: Workspace, _ clock: RunClock) {
         let nodes = step.fault.fixedNodes(of: status.nodes.map(\.id))
-        let change: MapChange
+        let change: MapChange?
         let text: String
         switch step.fault {
         case .addNode(let cities, let rebalance):
@@ -45,6 +47,7 @@ struct RunningChange {
             change = .decommission(nodes.map { NodeID($0) })
             text = "decommission of \(nodes.map { NodeID($0) }.named)"
         case .rebalance: (change, text) = (.rebalance(true), "rebalance")
+        case .recover: (change, text) = (nil, "recovery")
         default: return nil
         }
         record = RunRecord.Fault(
@@ -59,7 +62,16 @@ struct RunningChange {
         }
     }
 
-    private static func carryOut(_ change: MapChange, in workspace: Workspace, _ shared: Shared) async throws -> Int {
+    /// - Parameter change: `nil` = a recovery.
+    private static func carryOut(_ change: MapChange?, in workspace: Workspace, _ shared: Shared) async throws -> Int {
+        guard let change else {
+            let plan = try await Recoverer(workspace).run { _ in shared.state.withLock { $0.added = [] } }
+            guard plan != nil else { throw LaunchError.failed("every shard has a leader: there is nothing to recover") }
+            var settler = Settler(workspace)
+            settler.confirms = { _ in true }
+            _ = try await settler.run(follows: false) { _, _ in }
+            return 0
+        }
         let editor = try MapEditor(workspace)
         let plan = try await editor.begin(change)
         shared.state.withLock { $0.added = plan.added }

@@ -59,6 +59,15 @@ struct RealTimeOrder: Invariant {
             + "a client had observed entry \(after.index), slot \(after.slot)"
     }
 
+    /// A shard has lost its entries after this one.
+    mutating func forget(after index: LogIndex, of shard: ShardID, _ slots: SlotMap) {
+        let end = LogSlot(index: index.rawValue, slot: .max)
+        observed[shard.position] = min(observed[shard.position], end)
+        for (id, place) in sentAfter where place > end && slots.route(id) == shard { sentAfter[id] = end }
+        acknowledged = acknowledged.filter { $1.shard != shard || $1.index <= index }
+        ids = ids.filter { acknowledged[$0] != nil }
+    }
+
     func observed(of shard: ShardID) -> LogIndex { LogIndex(observed[shard.position].index) }
 
     /// A position was read after entry `applied`. When the client asked for it, some client had already observed entry

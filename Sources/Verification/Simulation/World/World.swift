@@ -36,6 +36,7 @@ package final class World {
     var simulatedOperator: SimulatedOperator
     var mapEditor: SimulatedMapEditor
     var cutOffs: SimulatedCutOffs
+    var disaster: Disaster
     /// Each kind of randomness has its own source, so that leaving out a fault changes little else.
     var networkRandom: SeededRandom
     var diskRandom: SeededRandom
@@ -121,6 +122,7 @@ package final class World {
         network = SimulatedNetwork(ends: all.count + roles.count)
         simulatedOperator = SimulatedOperator(parameters: parameters, seed: random.next())
         cutOffs = SimulatedCutOffs(parameters: parameters, seed: seed ^ 0xC07_0FF)
+        disaster = Disaster(random: SeededRandom(seed: seed ^ 0x1055))
         mapEditor = SimulatedMapEditor(topology, parameters)
         for second in all.indices {
             for first in all.indices where first != second {
@@ -137,6 +139,7 @@ package final class World {
             clients.append(
                 SimulatedClient(number: number, role: role, world: self, recent: recent, seed: random.next()))
         }
+        checker.hasGoneBack = { [unowned self] in historyHasGoneBack() }
     }
 
     /// The first violation of an invariant, or of another rule of the world.
