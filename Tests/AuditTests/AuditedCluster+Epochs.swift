@@ -20,7 +20,7 @@ extension AuditedCluster {
         guard recalls else { return }
         var recall = Recall()
         for ledger in ledgers { recall.add(ledger.recallPage(after: directoryLedger.lastKeptVersion, from: 0)) }
-        let changes = recall.changes(for: directoryLedger)
+        let changes = recall.changes(for: directoryLedger, after: directoryLedger.lastKeptVersion)
         if !changes.isEmpty { commitDirectory(changes) }
         commitDirectory { $0.add(recall.begins) }
         for shard in 1...shardCount { sendDirectory(shard) }

@@ -6,4 +6,4 @@ cluster: {nodes: 3, shards: 6}
 faults:
   - {at: 5s, partition: 3, for: 2s}
   - {at: 6500ms, wipe: [1, 2], for: 100ms}
-  - {at: 8s, recover: all}
+  - {at: 8s, recover: replicas}

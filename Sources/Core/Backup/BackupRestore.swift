@@ -37,7 +37,10 @@ package struct BackupRestore {
         (store, cluster) = (backup.store, backup.content.map.topology.cluster)
         history = store.history(of: source.shard)!
         base = history.bases(among: store.bases)[0]
-        first = RestoreRequest(to: source.node, epoch: epoch, end: history.end, base: base.base)
+        // The replica that has offered the base may have lacked entries of the kept days.
+        var offered = base.base
+        offered.first = min(offered.first, history.start.index.next)
+        first = RestoreRequest(to: source.node, epoch: epoch, end: history.end, base: offered)
         step = .send(first)
     }
 

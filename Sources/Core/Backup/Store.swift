@@ -5,7 +5,7 @@ import LogStore
 import Raft
 import Wire
 
-/// What the heads of a backup's files say (docs/reference/backup.md). It needs about 100 bytes for each piece.
+/// What the heads of a backup's files say (docs/reference/backup.md). It needs about 300 bytes for each piece.
 struct Store {
     let files: any BackupFiles
     /// The newest one.

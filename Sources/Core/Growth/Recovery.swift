@@ -194,10 +194,12 @@ package struct Recovery: Sendable {
         let shards = map.topology.placements.map(\.shard)
         let leaderless = shards.filter { leader(of: $0) == nil }
         let mayElect = leaderless.contains { shard in survivors.contains { $0[shard].map(hasQuorum) ?? false } }
-        if mayWait, mayElect || !leaderless.isEmpty && !unnamed.isEmpty { return .pause }
+        // An earlier recovery may have given every shard a leader, and still be unfinished.
+        let isUnfinished = shards.contains { leader(of: $0).map { $0.epoch < map.epoch } ?? false }
+        if mayWait, mayElect || (leaderless.isEmpty ? isUnfinished : !unnamed.isEmpty) { return .pause }
         // The central bank or the backup may know an epoch that was interrupted, or that old disk images lack.
         let epoch = max(map.epoch, recorded)
-        guard isForced || !leaderless.isEmpty || survivors.allSatisfy({ $0.map?.epoch != epoch }) else {
+        guard isForced || isUnfinished || !leaderless.isEmpty || survivors.allSatisfy({ $0.map?.epoch != epoch }) else {
             return .done(nil)
         }
         guard unnamed.isEmpty else { throw .silent(unnamed) }

@@ -22,10 +22,12 @@ package final class BackupDirectory: BackupFiles {
     }
 
     package func names() throws(BackupError) -> [String] {
-        guard let names = FileStore.names(path) else {
+        guard let first = FileStore.names(path), let second = FileStore.names(path) else {
             throw .disk("cannot list the directory \(path): check the path")
         }
-        return names
+        // A listing may miss a new file, and have a later one. The second has all that the first one's files need.
+        let (known, newest) = (Set(first), first.filter { $0.hasPrefix("log-") }.max() ?? "")
+        return second.filter { $0.hasPrefix("log-") ? $0 <= newest : !$0.hasPrefix("base-") || known.contains($0) }
     }
 
     package func read(_ name: String, offset: Int, count: Int) throws(BackupError) -> Slab {

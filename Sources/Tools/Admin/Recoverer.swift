@@ -64,6 +64,7 @@ package struct Recoverer: Sendable {
                 if needsEmptyDisks, let living = plan.map.survivors.first(where: { $0.since <= saved }) {
                     throw isLiving(living.replica.node)
                 }
+                await warn(of: plan)
                 try await confirm(plan)
                 epoch = plan.map.epoch
                 try files?.save(plan.map)
@@ -97,6 +98,24 @@ package struct Recoverer: Sendable {
                 throw LaunchError.failed(try text(of: refusal, stopped: withData))
             }
         }
+    }
+
+    /// Says what the plan's table does not show.
+    private func warn(of plan: Recovery.Plan) async {
+        let nodes = (try? await workspace.reports()) ?? []
+        for source in plan.sources where !source.needsBackup {
+            let node = nodes.first { $0.node == source.node.rawValue }
+            let lacksRuns = node?.shards.first { $0.id == source.shard.rawValue }?.missingRunRecords != nil
+            guard lacksRuns || node?.missingEntries.contains(where: { $0.shard == source.shard.rawValue }) == true
+            else { continue }
+            progress(
+                "node \(source.node) lacks older payments of \([source.shard].named), so their ids will be unavailable. "
+                    + "To go on from a backup instead, empty its disk")
+        }
+        let oldest = plan.sources.map(\.end.ledgerTime).filter { $0 > .zero }.min()
+        guard let oldest, oldest.rawValue + Limits.longestOutage < Clocks.wall().rawValue else { return }
+        progress(
+            "the logs are days old: while this runs, confirm the date with 'suanpan window calendar confirm\(flag)'")
     }
 
     private func isLiving(_ node: NodeID?) -> LaunchError {

@@ -69,6 +69,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/oversight/trace.sql"
     NEXT("oversight/views/spark.sql")
 #embed "../../../cluster/oversight/views/spark.sql"
+    NEXT("scenarios/all-cities-lost.yaml")
+#embed "../../../cluster/scenarios/all-cities-lost.yaml"
     NEXT("scenarios/all-nodes-killed.yaml")
 #embed "../../../cluster/scenarios/all-nodes-killed.yaml"
     NEXT("scenarios/asymmetric-partition.yaml")

@@ -42,7 +42,9 @@ package enum Fault: Codable, Hashable, Sendable {
     /// Replicas move from the fullest nodes to others.
     case rebalance
     /// An operator recovers the shards that have lost their quorum, and confirms the difference at the central bank.
-    case recover
+    ///
+    /// - Parameter fromBackup: whether the run makes a backup from its start, and the recovery uses it.
+    case recover(fromBackup: Bool)
 
     /// Where a link fault has an effect.
     package enum Links: Codable, Hashable, Sendable {

@@ -205,6 +205,94 @@ struct EpochTests {
         #expect((scenario.operatorClient.reply(to: 77) as DirectoryChangeReply?)?.failures == [])
     }
 
+    /// A shard's leader logs something alone. The others go on without it, and lose their disks. Then it is recovered.
+    private func recoverFromDeposedLeader(
+        of shard: ShardID, in scenario: Scenario, alone: () -> Void, others: () throws -> Void
+    ) throws {
+        let cluster = scenario.cluster
+        cluster.run(milliseconds: 1_500)
+        let deposed = try #require(cluster.leader(of: shard))
+        let lost = try #require(cluster.topology.placement(of: shard)).nodes.filter { $0 != deposed }
+        cluster.silent = Set(lost.map { [$0, deposed].sorted() })
+        alone()
+        cluster.run(milliseconds: 20)
+        cluster.kill(deposed)
+        cluster.silent = []
+        try cluster.require(cluster.allGroupsAreLed)
+        cluster.run(milliseconds: 100)
+        try others()
+        for node in lost { cluster.kill(node) }
+        for node in lost { cluster.wipe(node) }
+        cluster.start(deposed)
+        #expect(try plan(scenario.recover(lost: lost)).sources.map(\.node) == [deposed])
+    }
+
+    @Test("tells a subscriber of payments whose ordinals a deposed leader has used too")
+    func deposedLeader() throws {
+        let scenario = try Scenario(nodes: 6, shards: 1)
+        let (shard, regulator) = (ShardID(1), [CertificateHolder.regulator("test")])
+        _ = try scenario.pay(1...2)
+        let unseen = (10...14).map { scenario.payment($0, from: 0, to: 1) }
+        try recoverFromDeposedLeader(of: shard, in: scenario) {
+            _ = scenario.submit(unseen)
+        } others: {
+            _ = try scenario.pay(3...5)
+        }
+        let back = Listener(scenario, regulator, from: Ordinal(5), at: scenario.cluster.leader(of: shard))
+        scenario.cluster.expect(back.losses.count == 1 && back.lines.map(\.payment).suffix(5) == unseen[...])
+    }
+
+    @Test("recalls a change whose version a deposed leader of the directory has used too")
+    func deposedDirectory() throws {
+        let scenario = try Scenario(nodes: 6, shards: 1)
+        try recoverFromDeposedLeader(of: .directory, in: scenario) {
+            scenario.change((20...24).map { .participant(bank($0)) })
+        } others: {
+            var suspended = bank(scenario.participants[0].rawValue)
+            suspended.status = .suspended
+            scenario.change([.participant(suspended)])
+            scenario.cluster.run(milliseconds: 200)
+        }
+        scenario.cluster.run(milliseconds: 500)
+        let outcomes = (0...1).map { scenario.decide(scenario.payment(1, from: $0, to: 2))?.outcome }
+        #expect(outcomes.map { $0 == .accepted } == [false, true], "\(outcomes)")
+    }
+
+    @Test("keeps a day open that operators have held while the shard was down")
+    func heldDay() throws {
+        let scenario = try Scenario(nodes: 6, shards: 1)
+        let (cluster, today) = (scenario.cluster, scenario.day)
+        let nodes = cluster.topology.placements[1].nodes
+        for node in nodes { cluster.kill(node) }
+        for node in nodes.dropFirst() { cluster.wipe(node) }
+        scenario.change([.calendar(CalendarOverrides(heldFrom: today))])
+        cluster.run(milliseconds: 100)
+        cluster.jump(days: 1)
+        cluster.start(nodes[0])
+        _ = try plan(scenario.recover(lost: Array(nodes.dropFirst())))
+        cluster.expect(cluster.daysAre { $0 == today...today.next })
+    }
+
+    @Test("waits for the date after days, and is not taken for finished meanwhile")
+    func afterDays() throws {
+        let scenario = try Scenario(shards: 1)
+        let (cluster, lost) = (scenario.cluster, [Self.one, Self.two])
+        try lose(scenario)
+        cluster.kill(Self.three)
+        cluster.jump(days: 3)
+        cluster.start(Self.three)
+        #expect(scenario.recover(lost: lost) == .pause && scenario.recover(lost: lost) == .pause)
+        // The command awaits each shard's entry, and begins with the directory.
+        for shard in cluster.topology.placements.map(\.shard) {
+            func applied() -> LogIndex? { scenario.machine(3).engine?.groupStatuses()[Int(shard.rawValue)].applied }
+            let before = applied()
+            scenario.operate(.confirmDate(shard: shard, today: scenario.day), shard: shard)
+            cluster.expect(applied() != before)
+        }
+        #expect(scenario.recover(lost: lost) == .done(nil))
+        cluster.expect(cluster.daysAre { $0.contains(scenario.day) })
+    }
+
     @Test("is not needed if one node starts from an old image: it does not vote before it has caught up")
     func oldImage() throws {
         let scenario = try Scenario(shards: 1)

@@ -42,7 +42,7 @@ struct RecallTests {
                 recall.add(page)
             } while page.hasMore
         }
-        let changes = recall.changes(for: directory.ledger)
+        let changes = recall.changes(for: directory.ledger, after: directory.ledger.lastKeptVersion)
         let size = changes.count > 100 ? 2_000 : 1
         for start in stride(from: 0, to: changes.count, by: size).prefix(entries) {
             #expect(directory.apply(Array(changes[start...].prefix(size))).failures.isEmpty)

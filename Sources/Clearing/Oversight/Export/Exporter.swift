@@ -109,13 +109,18 @@ package final class Exporter: Sendable {
         var (news, entered) = (NewEpoch(cursor: start), Set<ShardID>())
         for try await events in client.events(filter: .instructed, from: start) {
             let (shard, epoch) = (events.shard, events.cursor.epoch(of: events.shard))
-            if entered.contains(shard) { continue }
+            if entered.contains(shard) {
+                // After an interrupted recovery, all shards go on to the epoch of the next one.
+                if epoch == news.cursor.epoch(of: shard) { continue } else { return }
+            }
             guard epoch == start.epoch(of: shard) else {
                 // The first batch of an epoch has no events.
                 entered.insert(shard)
                 news.cursor.set(shard, to: events.cursor[shard], in: epoch)
                 news.lostAfter[shard] = events.lostAfter
-                if entered.count == start.shardCount { shared.withLock { [news] in $0.news = news } }
+                if entered.count == start.shardCount, entered.allSatisfy({ news.cursor.epoch(of: $0) == epoch }) {
+                    shared.withLock { [news] in $0.news = news }
+                }
                 continue
             }
             // What is missing was decided by now. The gap is stored before the cursor that passes it.

@@ -114,8 +114,8 @@ extension ClearingShard {
         // On a full disk, timeouts wait like credits and markers. Many thousands of them may be due.
         if !engine.isDiskFull { endOverdue(now: now, in: engine) }
         pullDirectory(newest, now: now, in: engine)
-        // No business day opens before the directory's first page. Then the first ones open at once.
-        guard ledger.secret != .none else { return }
+        // No business day opens or closes before the directory's first page of the epoch. Then it does at once.
+        guard ledger.secret != .none, ledger.newestDirectory.epoch >= engine.map.epoch else { return }
         let isCheckDue = markersCheckedAt.map { now - $0 >= .seconds(1) } ?? true
         guard isCheckDue || !waitingMarkers.isEmpty else { return }
         // While the clock is unverified, the leader drops its markers. Otherwise they would be logged later, when the

@@ -46,10 +46,16 @@ extension DirectoryShard {
         if log(&builder, reply: .nobody, in: engine) { recalling.changes = changes }
     }
 
+    /// Later versions may be those of a deposed leader, and a shard may have other changes with the same numbers.
+    private func certainVersion(in engine: Engine) -> DirectoryVersion {
+        engine.map.losses.filter { $0.shard.isDirectory && $0.epoch > ledger.epoch }
+            .reduce(ledger.lastKeptVersion) { min($0, DirectoryVersion($1.certain.rawValue)) }
+    }
+
     private func requestPage(in engine: Engine) {
         guard engine.now >= recalling.due, let node = engine.leaders[recalling.wanted.shard]?.node else { return }
         recalling.due = engine.now + .milliseconds(200)
-        recalling.wanted.after = ledger.lastKeptVersion
+        recalling.wanted.after = certainVersion(in: engine)
         if node == engine.me.node { return engine.receive(recalling.wanted, from: node) }
         engine.sendFrame(.recallRequest, to: node) { recalling.wanted.encode(into: &$0) }
     }
@@ -62,7 +68,7 @@ extension DirectoryShard {
         guard !page.hasMore else { return recalling.wanted.position += page.records.count }
         recalling.wanted = RecallRequest(shard: page.shard.next)
         guard !engine.groups.isClearing(page.shard.next) else { return }
-        let changes = recalling.recall.changes(for: ledger)
+        let changes = recalling.recall.changes(for: ledger, after: certainVersion(in: engine))
         recalling.changes = changes[...]
         if !changes.isEmpty { engine.emit(.directoryRecalled, ["changes": "\(changes.count)"]) }
     }

@@ -37,9 +37,12 @@ final class DirectoryShard {
 
     /// Logs what a leader decides by itself.
     func tick(in engine: Engine) {
-        guard ledger.epoch == engine.map.epoch else { return recall(in: engine) }
-        proposeSecret(in: engine)
-        keepSchedule(in: engine)
+        if ledger.epoch == engine.map.epoch {
+            proposeSecret(in: engine)
+            keepSchedule(in: engine)
+        } else {
+            recall(in: engine)
+        }
         keepLogFresh(in: engine)
     }
 

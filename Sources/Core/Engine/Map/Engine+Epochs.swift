@@ -30,7 +30,8 @@ extension Engine {
                     group.shard, index: group.raft.lastIndex, term: group.raft.lastTerm,
                     ledgerTime: group.lastLedgerTime),
                 isUsable: group.raft.isRecoverable, leads: group.isReady, epoch: group.ledger.epoch,
-                voters: group.raft.membership.voters, applied: group.clearing?.ledger.nextOrdinal ?? .zero)
+                voters: group.raft.membership.voters,
+                applied: group.clearing?.ledger.nextOrdinal ?? Ordinal(directory?.ledger.version.rawValue ?? 0))
         }
         send(RecoveryReply(me, map: map, replicas: replicas), to: reply)
     }
@@ -83,7 +84,7 @@ extension Engine {
     /// Refuses a request to a leader whose ledger has not begun the epoch yet. Returns whether it did.
     func refusesForEpoch(_ reply: ReplyAddress, _ group: Group) -> Bool {
         guard group.ledger.epoch < map.epoch else { return false }
-        let message = "epoch \(map.epoch) has not begun: if that lasts, run 'suanpan cluster recover'"
+        let message = "epoch \(map.epoch) has not begun: if that lasts, see 'suanpan cluster status'"
         refuse(reply, shard: group.shard, .unavailable, message: message)
         return true
     }

@@ -119,8 +119,9 @@ package struct Recall {
     }
 
     /// The changes that give a directory back what it has lost. Each comes after those that it depends on.
-    package func changes(for directory: DirectoryLedger) -> [DirectoryChange] {
-        let kept = directory.lastKeptVersion
+    ///
+    /// - Parameter kept: the directory has every change up to this version.
+    package func changes(for directory: DirectoryLedger, after kept: DirectoryVersion) -> [DirectoryChange] {
         var changes: [DirectoryChange] = []
         for (id, one) in participants.sorted(by: { $0.key < $1.key })
         where one.version > kept || directory.participant(id) == nil {

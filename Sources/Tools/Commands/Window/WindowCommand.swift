@@ -268,10 +268,11 @@ struct WindowCutOff: AsyncParsableCommand {
         let workspace = location.workspace
         let client = try Access.asOperator(workspace)
         defer { client.close() }
-        let window = try await client.windows().open
-        let reply = try await client.windows(.cutOff(window.next))
-        guard reply.result != .backlog else {
-            let waiting = reply.windows.open.rawValue - reply.windows.settled.rawValue - 1
+        let before = try await client.windows()
+        let (window, waiting) = (before.open, before.open.rawValue - before.settled.rawValue - 1)
+        // After a loss the directory takes some more cut-offs, but the difference needs them.
+        let reply = waiting + 1 < Limits.unsettledWindows ? try await client.windows(.cutOff(window.next)) : nil
+        guard let reply, reply.result != .backlog else {
             throw LaunchError.failed(
                 "window \(window) stays open, because \(waiting) windows are not settled yet: "
                     + "'suanpan settle\(workspace.flag)' settles them")

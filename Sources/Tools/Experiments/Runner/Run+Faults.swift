@@ -27,7 +27,7 @@ extension Run {
             return try await miss(step, "\(error)")
         }
         if let position = record.scenario.steps.firstIndex(of: step) { record.scenario.steps[position] = fixed }
-        if let change = RunningChange(fixed, status, in: testbed.workspace, clock) { return try await begin(change) }
+        if let change = RunningChange(fixed, status, in: testbed, clock) { return try await begin(change) }
         let children = try await supervisor.children()
         // What a process has used is lost when it ends.
         let nodes = fixed.fault.fixedNodes(of: status.nodes.map(\.id))

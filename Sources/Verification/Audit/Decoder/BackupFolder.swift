@@ -73,9 +73,21 @@ final class BackupFolder: NumberedFiles {
     func segment(_ number: UInt64) -> DataFile? { files.file(logFiles[Int(number)]) }
     func path(of piece: Piece) -> String { "\(files.directory)/\(logFiles[Int(piece.file)])" }
 
+    /// Reads the new files. Waits so many tenths of a second for the entries that these replicas have applied.
+    func advance(to states: [ReportedState], patience: Int) {
+        advance()
+        for _ in 0..<patience {
+            if states.allSatisfy({ $0.applied.rawValue <= ends[UInt16($0.shard)]?.index ?? 0 }) { return }
+            usleep(100_000)
+            advance()
+        }
+    }
+
     /// Reads the heads of the log files and bases that are new since the last call.
-    func advance() {
-        for name in files.names() ?? [] where Self.has("log", name) || Self.has("base", name) {
+    private func advance() {
+        // A listing may miss a new file, and have a later one. So the first one says only where the second ends.
+        let newest = files.names()?.last { Self.has("log", $0) } ?? ""
+        for name in files.names() ?? [] where Self.has("log", name) && name <= newest || Self.has("base", name) {
             guard known.insert(name).inserted else { continue }
             Self.read("\(files.directory)/\(name)", of: (topology.cluster, founding), findings) {
                 (head, end) throws(DecodeError) in

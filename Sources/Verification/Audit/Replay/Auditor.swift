@@ -1,5 +1,4 @@
 import ClearingModel
-import Glibc
 
 /// The part of a cluster's history that an audit replays. `nil` = all days, or all shards.
 package struct AuditScope: Sendable {
@@ -111,12 +110,7 @@ package enum Auditor {
             findings.unchecked("the backup has no shard \(shard)")
         }
         let states = states.filter { $0.cluster == topology.cluster.description && scope.includes($0.shard) }
-        folder.advance()
-        for _ in 0..<patience {
-            if states.allSatisfy({ $0.applied.rawValue <= folder.ends[UInt16($0.shard)]?.index ?? 0 }) { break }
-            usleep(100_000)
-            folder.advance()
-        }
+        folder.advance(to: states, patience: patience)
         let logs = (0...topology.shardCount).map { BackupLog(shard: $0, in: folder, files: files, findings: findings) }
         let replay = Replay(
             topology: topology, logs: logs, checkpoints: logs.flatMap(\.checkpoints), scope: scope, findings: findings)

@@ -1,44 +1,56 @@
+import Backup
 import ClearingModel
 import Growth
 import Wire
 
-/// One run of `cluster recover`: it drives the real `Recovery`, as `Recoverer` does.
+/// One run of `cluster recover` or `cluster init --restore`. It drives the real steps, as `Recoverer` does.
 final class SimulatedRecovery {
-    /// How long a request may take, and the command after its confirmation, in microseconds.
-    private static let (requestTimeout, timeout): (UInt64, UInt64) = (2_000_000, 10_000_000)
+    /// How long the command may take after its confirmation, and after each restored part, in microseconds.
+    private static let timeout: UInt64 = 10_000_000
 
     private var recovery: Recovery
+    private let backup: VerifiedBackup?
+    private var restore: BackupRestore?
+    private var epoch = Epoch.zero
     /// The command dies before it takes so many more steps that change something.
     private var stepsLeft: Int
-    /// The connection of the request that is under way.
-    private var call: (wire: SimulatedWire, decoder: FrameDecoder, deadline: UInt64)?
+    private var call: SimulatedCall?
     private var deadline = UInt64.max
     private(set) var isOver = false
 
-    init(_ recovery: Recovery, diesAfter steps: Int?) { (self.recovery, stepsLeft) = (recovery, steps ?? .max) }
+    init(_ recovery: Recovery, backup: VerifiedBackup?, diesAfter steps: Int?) {
+        (self.recovery, self.backup, stepsLeft) = (recovery, backup, steps ?? .max)
+    }
 
     /// Runs five times in a simulated second.
     func tick(in world: World) {
-        if let call { return world.now < call.deadline ? () : ended(call.wire, with: nil, in: world) }
+        if let call, !call.isOver { return call.tick(in: world) }
         guard world.now < deadline else { return end("times out: \(recovery.waitingFor)", in: world) }
         if recovery.step == .pause { recovery.resume(now: MonotonicTime(rawValue: world.now * 1_000)) }
         advance(in: world)
     }
 
     private func advance(in world: World) {
-        while call == nil, !isOver, recovery.step != .pause {
+        while call?.isOver ?? true, !isOver, recovery.step != .pause {
             if deadline < .max { stepsLeft -= 1 }
             guard stepsLeft > 0 else {
                 world.strikes(.interruptedRecovery)
                 return end("is interrupted", in: world)
             }
             switch recovery.step {
-            case .send(let request, let node): send(request, to: world.machine(node.id), in: world)
+            case .send(let request, let node):
+                call = SimulatedCall(request, to: world.machine(node.id), as: world.office.authority, in: world) {
+                    [unowned self, unowned world] in
+                    recovery.heard($0)
+                    advance(in: world)
+                }
             case .confirm(let plan):
-                guard world.confirms(plan) else { return end("is not confirmed", in: world) }
+                guard world.confirms(plan, backup: backup) else { return end("is not confirmed", in: world) }
                 recovery.confirm()
-                deadline = world.now + Self.timeout
-            case .restore: preconditionFailure("there is no backup")
+                (epoch, deadline) = (plan.map.epoch, world.now + Self.timeout)
+            case .restore(let source, _):
+                restore = restore ?? backup.map { BackupRestore(source, epoch: epoch, from: $0) }
+                continueRestore(on: world.machine(source.node), in: world)
             case .done(let plan):
                 world.recovered(by: plan)
                 end(plan == nil ? "finds nothing lost" : "is done", in: world)
@@ -50,41 +62,28 @@ final class SimulatedRecovery {
         }
     }
 
-    func end(_ how: String, in world: World) {
-        if let wire = call?.wire { world.endSide(1, of: wire) }
-        (call, isOver, world.disaster.lastEnd) = (nil, true, how)
-        world.trace.add(.notice, at: world.now, node: 0, 0, "the recovery \(how)")
-    }
-
-    // MARK: Requests
-
-    private func send(_ request: RecoveryRequest, to machine: Machine, in world: World) {
-        guard !world.network.isPartitioned(world.officePlace, machine.position), world.now >= machine.pausedUntil,
-            let far = machine.accept(world.office.authority, at: world.now),
-            let wire = world.wires[world.addWire(.node(machine.position, far), .command(self))]
-        else { return recovery.heard(nil) }
-        var writer = WireWriter()
-        Hello(cluster: world.topology.cluster, side: .client, name: "recover").encode(request: 0, into: &writer)
-        request.encode(request: 1, into: &writer)
-        call = (wire, FrameDecoder(), world.now + Self.requestTimeout)
-        world.push(.parts([.bytes(writer.bytes)]), on: wire, to: 0)
-    }
-
-    func received(_ bytes: UnsafeRawBufferPointer, on wire: SimulatedWire, in world: World) {
-        guard wire === call?.wire else { return }
-        var (reply, hasEnded) = (RecoveryReply?.none, false)
-        _ = call?.decoder.feed(bytes) { header, body in
-            if header.type == .recoveryReply { reply = try? RecoveryReply.decode(body) }
-            if header.type != .hello { hasEnded = true }
+    private func continueRestore(on machine: Machine, in world: World) {
+        switch restore!.step {
+        case .send(let request):
+            call = SimulatedCall(request, to: machine, as: world.office.authority, in: world) {
+                [unowned self, unowned world] reply in
+                restore?.heard(reply)
+                // Without a reply, it pauses until the next tick.
+                guard let reply else { return }
+                if reply.wanted != .base { deadline = world.now + Self.timeout }
+                if world.now < deadline { advance(in: world) }
+            }
+        case .done:
+            world.strikes(.restore)
+            (restore, deadline) = (nil, world.now + Self.timeout)
+            recovery.restored()
+        case .failed(let error): end("fails: \(error)", in: world)
         }
-        if hasEnded { ended(wire, with: reply, in: world) }
     }
 
-    func ended(_ wire: SimulatedWire, with reply: RecoveryReply?, in world: World) {
-        guard wire === call?.wire else { return }
-        call = nil
-        world.endSide(1, of: wire)
-        recovery.heard(reply)
-        advance(in: world)
+    func end(_ how: String, in world: World) {
+        call?.cancel(in: world)
+        (isOver, world.disaster.lastEnd) = (true, how)
+        world.trace.add(.notice, at: world.now, node: 0, 0, "the recovery \(how)")
     }
 }

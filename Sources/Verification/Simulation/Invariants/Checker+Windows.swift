@@ -35,7 +35,7 @@ extension Checker {
             report(PrefundedOnly.self, prefundedOnly.closed(window, row))
         }
         guard reports.closedThrough > before else { return }
-        guard oneHistory.hasLosses, window <= joinedThrough || !agreesOnLosses else {
+        guard map.epoch > .zero, window <= joinedThrough || !agreesOnLosses else {
             let rows = reports.rows(of: window)
             report(NetPositions.self, netPositions.closed(window, rows))
             return report(ClosedWindows.self, closedWindows.closed(window, rows))

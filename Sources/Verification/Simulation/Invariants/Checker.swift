@@ -1,6 +1,7 @@
 import Audit
 import ClearingModel
 import Raft
+import Wire
 
 /// Checks every invariant of the simulated world. It checks changes after each iteration, and everything in intervals
 /// and at the end.
@@ -29,8 +30,8 @@ package final class Checker {
     var commits: [(shard: ShardID, index: LogIndex)] = []
     /// For each shard, the epoch of its last committed data entry.
     var begun: [Epoch]
-    /// For each shard, the last entry of the backup that the newest recovery was given.
-    var offered: [LogIndex]
+    /// For the number of each recovery that was given a backup, where its shards end.
+    var offered: [UInt64: [LogEnd]] = [:]
     /// The epoch of the node that has sent the reply that is reported now.
     var replyEpoch = Epoch.last
     /// Called when committed entries of a clearing shard are lost.
@@ -42,7 +43,8 @@ package final class Checker {
     var references: [ReferenceLog]
     /// The reports of closed windows.
     var reports: ReportTable
-    /// After a loss, the windows up to this one are right only together.
+    /// After a recovery, the windows up to this one are right only together. Also without a loss, a credit that was
+    /// not confirmed yet is taken back and booked again, perhaps in another window.
     var joinedThrough = WindowID.zero
     /// One element for each node.
     var tracks: [NodeTrack?]
@@ -116,7 +118,6 @@ package final class Checker {
         newReplay = { LiveReplay(topology: topology, fingerprintMask: fingerprintMask, limits: limits) }
         replay = newReplay()
         begun = Array(repeating: .zero, count: count)
-        offered = Array(repeating: .zero, count: count)
         oneHistory = OneHistory(shards: count)
         tables = Array(repeating: RecordTable(), count: count)
         references = Array(repeating: ReferenceLog(), count: count)

@@ -21,8 +21,6 @@ struct OneHistory: Invariant {
         lost = Array(repeating: [:], count: shards)
     }
 
-    var hasLosses: Bool { lostIn.contains { $0 > .zero } }
-
     func isLost(_ index: LogIndex, _ term: Term, of shard: ShardID) -> Bool {
         lost[shard.position][index]?.contains(term) ?? false
     }
@@ -81,7 +79,8 @@ extension Checker {
         while shared > .zero, let term = iteration.term(at: shared), term != reference[shared].term {
             shared = shared.previous
         }
-        var witnesses = [(name: "the backup", held: min(offered[shard.position], reference.committed))]
+        let saved = offered[iteration.engine.map.recovery]?.first { $0.shard == shard && isCommitted($0) }
+        var witnesses = [(name: "the backup", held: saved?.index ?? .zero)]
         for track in tracks.compactMap({ $0 }) + former {
             guard var held = heldCommitted(of: shard, track)?.index else { continue }
             let isUsable = !track.wasDamaged && !track.wasRemoved[shard.position]
@@ -119,6 +118,12 @@ extension Checker {
         reports.cut(shard) { replay.report(of: shard, window: $0) != nil }
         realTimeOrder.forget(after: shared, of: shard, topology.slots)
         hasGoneBack?()
+    }
+
+    /// Whether this entry belongs to its shard's history.
+    func isCommitted(_ end: LogEnd) -> Bool {
+        let reference = references[end.shard.position]
+        return end.index == .zero || end.index <= reference.committed && reference[end.index].term == end.term
     }
 
     /// Whether a replica still lives in a history that its shard has left.

@@ -9,8 +9,7 @@ final class SimulatedWire {
     enum End {
         case node(Int, ConnectionID)
         case client(Int, connection: UInt32)
-        /// A `cluster recover` command. It connects for each request, because a client would avoid some nodes.
-        case command(SimulatedRecovery)
+        case command(SimulatedCall)
     }
 
     enum Packet {

@@ -88,6 +88,8 @@ package struct WorldParameters: Sendable {
     var growthFaults = 0
     /// The number of further faults that end with a recovery.
     var losses = 0
+    /// Whether `suanpan backup` runs. Most recoveries then use it.
+    package var hasBackup = false
     /// The number of further faults `days`, one in each of the first seconds.
     var earlyDays = 0
     /// Whether `cluster init` and its nodes crash while the cluster is founded.
@@ -191,6 +193,7 @@ package struct WorldParameters: Sendable {
         var random = SeededRandom(seed: seed ^ 0x1055_0049)
         losses = Int(random.within(1...4))
         faultKinds += [.interruptedRecovery, .secondOperator].filter { _ in random.oneIn(2) }
+        hasBackup = random.oneIn(2)
     }
 
     var machines: Int { nodes + spares }
@@ -272,6 +275,7 @@ package struct WorldParameters: Sendable {
         if isPrefunded { parts.append("prefunded") }
         if hasTwoCurrencies { parts.append("two currencies") }
         if losses > 0 { parts.append("\(losses) losses") }
+        if hasBackup { parts.append("a backup") }
         if isBeyondBudget { parts.append("beyond the budget") }
         return parts.joined(separator: ", ")
     }

@@ -1,3 +1,4 @@
+import Backup
 import ClearingModel
 import Engine
 import Growth
@@ -9,6 +10,8 @@ struct Disaster {
     /// Whether the operators run `cluster recover` until it succeeds, and whether with `--force`.
     var wantsRecovery = false
     var isForced = false
+    /// Whether they add `--backup`. Meanwhile the backup's process is stopped.
+    var usesBackup = false
     var commands: [SimulatedRecovery] = []
     var startsAt: UInt64 = 0
     /// How the last command has ended, for reports.
@@ -68,6 +71,7 @@ extension World {
             wipe(one, downFor: one.isGone ? disaster.random.within(3_000_000...12_000_000) : 100_000)
         }
         callOperators(isForced: false)
+        if disaster.random.oneIn(2), hasUsableBackup { disaster.usesBackup = true }
         guard let old else { return }
         heal(fault, after: disaster.random.below(3_000_000)) { [unowned self] in
             guard old.machine.isGone, disaster.imageEpoch == nil else { return }
@@ -75,6 +79,41 @@ extension World {
             trace.add(.fault, at: now, node: old.machine.position, 0, "lost disk is back")
             insert(old.disk, of: old.replica, into: old.machine, downFor: 1_000)
         }
+    }
+
+    /// All disks are lost, and the operators restore the backup.
+    func loseCities() {
+        guard !isHealing, disaster.imageEpoch == nil, hasUsableBackup,
+            machines.allSatisfy({ $0.unmounted == nil && !$0.isDeadForEver })
+        else { return }
+        strikes(.lostCities)
+        for one in machines where one.isInstalled { wipe(one, downFor: 100_000) }
+        callOperators(isForced: false)
+        disaster.usesBackup = true
+    }
+
+    /// Whether the backup is complete, knows the nodes, and has followed all losses so far.
+    private var hasUsableBackup: Bool {
+        guard let content = backup.flatMap({ try? VerifiedBackup($0.files) })?.content else { return false }
+        return content.map.number >= map.number && content.ends.allSatisfy(checker.isCommitted)
+    }
+
+    /// Without faults, the backup reaches all that is committed now, and passes its verification.
+    func awaitBackup() {
+        guard let backup, violation == nil else { return }
+        let committed = checker.references.map(\.committed)
+        var problem = ""
+        let isComplete = run(until: now + Self.healingTime, pause: 1_000_000) { [self] in
+            do throws(VerifiedBackup.Problems) {
+                let ends = try VerifiedBackup(backup.files).content.ends
+                problem = "it ends at \(ends), and not at \(committed); \(backup.problem?.description ?? "no problem")"
+                return ends.allSatisfy { checker.isCommitted($0) && $0.index >= committed[$0.shard.position] }
+            } catch {
+                problem = "\(error)"
+                return false
+            }
+        }
+        if !isComplete, violation == nil { fail("Liveness", "without faults, the backup catches up", problem) }
     }
 
     /// All nodes get images of their disks that were made at one moment.
@@ -109,6 +148,7 @@ extension World {
 
     /// Runs five times in a simulated second.
     func continueRecovery() {
+        if disaster.usesBackup { backup?.stop(in: self) } else { backup?.tick(in: self) }
         guard disaster.isOpen else { return }
         disaster.commands.removeAll(where: \.isOver)
         if disaster.wantsRecovery, now >= disaster.startsAt, disaster.commands.isEmpty {
@@ -129,17 +169,24 @@ extension World {
     }
 
     private func startRecovery() {
+        var verified: VerifiedBackup?
+        do throws(VerifiedBackup.Problems) {
+            if disaster.usesBackup, let backup { verified = try VerifiedBackup(backup.files) }
+        } catch {
+            return fail(OneHistory.name, OneHistory.rule, "\(error)")
+        }
         let recovery = Recovery(
             nodes: map.topology.nodes, lost: machines.filter { $0.isDeadForEver || $0.isGone }.map(\.node),
-            isForced: disaster.isForced, recorded: disaster.recorded, number: disaster.random.next() | 1,
+            backup: verified?.content, isForced: disaster.isForced, recorded: disaster.recorded,
+            number: disaster.random.next() | 1,
             now: MonotonicTime(rawValue: now * 1_000))
         let dies = !isHealing && parameters.faultKinds.contains(.interruptedRecovery) && disaster.random.oneIn(2)
-        let steps = dies ? Int(disaster.random.within(1...4 * UInt64(machines.count))) : nil
-        disaster.commands.append(SimulatedRecovery(recovery, diesAfter: steps))
+        let steps = dies ? Int(disaster.random.within(1...(verified == nil ? 4 : 12) * UInt64(machines.count))) : nil
+        disaster.commands.append(SimulatedRecovery(recovery, backup: verified, diesAfter: steps))
     }
 
     /// Whether the operators accept a plan. If so, they record its epoch at the central bank.
-    func confirms(_ plan: Recovery.Plan) -> Bool {
+    func confirms(_ plan: Recovery.Plan, backup verified: VerifiedBackup?) -> Bool {
         guard machines.allSatisfy({ $0.unmounted == nil }) else { return false }
         // Damage that a replica has not found yet could never be repaired, once it is the only voter.
         if let harmed = plan.sources.map({ machine($0.node) }).first(where: \.isDamaged), !parameters.isBeyondBudget {
@@ -148,6 +195,8 @@ extension World {
         }
         let sources = plan.sources.map { "\($0.shard) from node \($0.node) after \($0.end.index)" }
         trace.add(.fault, at: now, node: 0, plan.map.number, "epoch \(plan.map.epoch) is planned, with \(sources)")
+        if verified != nil { try? backup?.files.save(plan.map) }
+        checker.offered[plan.map.recovery] = verified?.content.ends
         disaster.recorded = max(disaster.recorded, plan.map.epoch)
         clients.last?.agent?.record(plan.map.epoch)
         (disaster.isOpen, disaster.wantsRecovery) = (true, true)
@@ -168,8 +217,10 @@ extension World {
     /// - Parameter plan: `nil` = nothing was lost.
     func recovered(by plan: Recovery.Plan?) {
         guard plan?.map.epoch ?? map.epoch >= disaster.recorded, plan != nil || !disaster.isForced else { return }
-        if disaster.isForced, plan?.sources.isEmpty == true { strikes(.newEpoch) }
-        (disaster.wantsRecovery, disaster.isForced, disaster.imageEpoch) = (false, false, nil)
+        if parameters.scenario != nil || disaster.isForced && plan?.sources.isEmpty == true { strikes(.newEpoch) }
+        (disaster.wantsRecovery, disaster.isForced, disaster.usesBackup, disaster.imageEpoch) = (
+            false, false, false, nil
+        )
         disaster.startsAt = now
     }
 

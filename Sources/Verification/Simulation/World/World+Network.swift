@@ -254,7 +254,7 @@ extension World {
                 trace.add(.clientReceived, at: now, node: number, part.checksum)
                 feed(part) { clients[number].received($0, on: connection, from: wire.epoch, in: self) }
             }
-        case .command(let command): for part in parts { feed(part) { command.received($0, on: wire, in: self) } }
+        case .command(let command): for part in parts { feed(part) { command.received($0, in: self) } }
         }
     }
 
@@ -282,7 +282,7 @@ extension World {
             machine.closed(id, at: now)
             scheduleIteration(machine)
         case .client(let number, let connection): clients[number].closed(connection, wire: wire.number, in: self)
-        case .command(let command): command.ended(wire, with: nil, in: self)
+        case .command(let command): command.ended(in: self)
         }
     }
 

@@ -176,6 +176,7 @@ extension World {
         if violation == nil, !isAtRest, !run(until: end, pause: 100_000, { self.isAtRest }), violation == nil {
             fail(MapConverges.name, MapConverges.rule, (unmoved + [unfinished]).joined(separator: "; "))
         }
+        awaitBackup()
         return violation == nil
     }
 }

@@ -37,6 +37,7 @@ package final class World {
     var mapEditor: SimulatedMapEditor
     var cutOffs: SimulatedCutOffs
     var disaster: Disaster
+    let backup: SimulatedBackup?
     /// Each kind of randomness has its own source, so that leaving out a fault changes little else.
     var networkRandom: SeededRandom
     var diskRandom: SeededRandom
@@ -123,6 +124,7 @@ package final class World {
         simulatedOperator = SimulatedOperator(parameters: parameters, seed: random.next())
         cutOffs = SimulatedCutOffs(parameters: parameters, seed: seed ^ 0xC07_0FF)
         disaster = Disaster(random: SeededRandom(seed: seed ^ 0x1055))
+        backup = parameters.hasBackup ? SimulatedBackup(seed: seed ^ 0xBAC_4B) : nil
         mapEditor = SimulatedMapEditor(topology, parameters)
         for second in all.indices {
             for first in all.indices where first != second {
