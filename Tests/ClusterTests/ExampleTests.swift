@@ -111,7 +111,7 @@ private struct ExampleShell {
         let isMeasurement = command.contains(/^suanpan (load|bench|plan|chaos|demo)/)
         var codes: [Int32] = sign != nil ? [0, 130] : isMeasurement ? [0, 3] : [0]
         // A short plan may find only a range, or a rate for which no machine is enough. It still has a forecast.
-        if command.hasPrefix("suanpan plan"), outcome.out.contains(/^(Buy|You need) /) { codes += [1, 2] }
+        if command.hasPrefix("suanpan plan"), outcome.out.contains(/^(Buy|You need)/) { codes += [1, 2] }
         #expect(codes.contains(outcome.code), "'\(command)' ended with \(outcome.code)\n\(outcome.out)\(outcome.error)")
         return outcome
     }

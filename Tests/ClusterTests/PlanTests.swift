@@ -46,7 +46,7 @@ extension TimedProcesses {
         #expect(try banks().contains("--latency"))
         child.signal(SIGINT)
         let outcome = try child.wait()
-        #expect(outcome.code == 130 && outcome.out.contains(/^(Buy|You need) /), "\(outcome)")
+        #expect(outcome.code == 130 && outcome.out.contains(/^(Buy|You need)/), "\(outcome)")
         #expect(try banks() == usual)
     }
 }

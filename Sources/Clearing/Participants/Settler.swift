@@ -140,8 +140,8 @@ package struct Settler: Sendable {
                 case .unknown, .expired: "no reply in time"
                 }
             return LaunchError.failed(
-                "the ledger does not take the deposits and withdrawals of participant \(participant) again (\(reason)). "
-                    + "If the participant or the settlement agent was lost too, add it again. "
+                "the ledger does not take the deposits and withdrawals of participant \(participant) again "
+                    + "(\(reason)). If the participant or the settlement agent was lost too, add it again. "
                     + "Then run 'suanpan settle\(workspace.flag)'")
         }
     }

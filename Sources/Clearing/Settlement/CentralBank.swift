@@ -63,8 +63,8 @@ package struct CentralBank: Codable, Hashable, Sendable {
                 "it has booked the windows up to \(last), and the cluster has not even settled window \(window). "
                     + Self.copiedBack
             case .oldEpoch(let epoch, let recorded):
-                "the cluster is in epoch \(epoch), and a recovery has recorded epoch \(recorded). Unless it still runs, "
-                    + "it was interrupted, or the disks are old copies: run 'suanpan cluster recover'"
+                "the cluster is in epoch \(epoch), and a recovery has recorded epoch \(recorded). Unless it still "
+                    + "runs, it was interrupted, or the disks are old copies: run 'suanpan cluster recover'"
             case .noDifference(let epoch):
                 "it has not booked the difference of epoch \(epoch). Restore its file central-bank.json"
             case .notNext(let window, let last):

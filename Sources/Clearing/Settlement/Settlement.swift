@@ -158,9 +158,9 @@ package enum SettlementError: Error, Hashable, Sendable, CustomStringConvertible
             "window \(window) was settled already, with other positions than these (digest \(digest)). "
                 + "Run 'suanpan audit', keep the data, and report this as a bug"
         case .backlog(let window):
-            "the difference after the loss must include window \(window), but at most \(Limits.windowsAfterLoss) windows "
-                + "can be unsettled. Nothing was booked. Keep the data: these books must be settled by hand, and "
-                + "payments must continue in a new cluster"
+            "the difference after the loss must include window \(window), but at most \(Limits.windowsAfterLoss) "
+                + "windows can be unsettled. Nothing was booked. Keep the data: these books must be settled by hand, "
+                + "and payments must continue in a new cluster"
         case .noLetters(let currency):
             "ISO 4217 has no letters for currency \(currency), so there is no ISO 20022 message: write CSV instead"
         }

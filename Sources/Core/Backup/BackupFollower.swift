@@ -2,8 +2,8 @@ import ClearingModel
 import LogStore
 import Wire
 
-/// The steps of `suanpan backup` (docs/internals/decisions/0038-backup.md). Each shard has one request for entries under
-/// way, and one for a base.
+/// The steps of `suanpan backup` (docs/internals/decisions/0038-backup.md). Each shard has one request for entries
+/// under way, and one for a base.
 ///
 /// ```
 ///   tick ──▶ calls ──▶ heard ──▶ calls … until every shard is current ──▶ one log file

@@ -7,7 +7,8 @@ package struct BackupBase: WireStruct, Hashable {
     /// So many runs fit in a frame beside the largest entry. They are the ids of a month at 50,000 payments a second.
     package static let maximumRuns = 2_000
 
-    /// What the node had applied when it named the runs. Older runs had expired by then, so a restore must get this far.
+    /// What the node had applied when it named the runs. Older runs had expired by then, so a restore must get this
+    /// far.
     package var through: LogEnd
     /// 0 = the log is there from its beginning.
     package var checkpoint: LogIndex

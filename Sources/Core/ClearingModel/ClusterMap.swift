@@ -21,8 +21,9 @@ public struct ClusterMap: Hashable, Sendable {
         public var epoch: Epoch
         /// The log is kept at least up to here. Later entries of older epochs may be lost.
         public var kept: LogIndex
-        /// The ordinals below this one were known to be committed, and `certainAt` is the ledger time of their last entry.
-        /// The rest of the log may be that of a deposed leader, and the lost disks may have committed other entries there.
+        /// The ordinals below this one were known to be committed, and `certainAt` is the ledger time of their last
+        /// entry. The rest of the log may be that of a deposed leader, and the lost disks may have committed other
+        /// entries there.
         public var certain = Ordinal(.max)
         public var certainAt = WallTime.zero
 

@@ -109,7 +109,7 @@ package struct Recoverer: Sendable {
             guard lacksRuns || node?.missingEntries.contains(where: { $0.shard == source.shard.rawValue }) == true
             else { continue }
             progress(
-                "node \(source.node) lacks older payments of \([source.shard].named), so their ids will be unavailable. "
+                "node \(source.node) lacks older payments of \([source.shard].named), so their ids stay unavailable. "
                     + "To go on from a backup instead, empty its disk")
         }
         let oldest = plan.sources.map(\.end.ledgerTime).filter { $0 > .zero }.min()

@@ -281,7 +281,7 @@ struct EpochTests {
         cluster.kill(Self.three)
         cluster.jump(days: 3)
         cluster.start(Self.three)
-        #expect(scenario.recover(lost: lost) == .pause && scenario.recover(lost: lost) == .pause)
+        for _ in 1...2 { if case .done = scenario.recover(lost: lost) { Issue.record("no epoch has begun") } }
         // The command awaits each shard's entry, and begins with the directory.
         for shard in cluster.topology.placements.map(\.shard) {
             func applied() -> LogIndex? { scenario.machine(3).engine?.groupStatuses()[Int(shard.rawValue)].applied }

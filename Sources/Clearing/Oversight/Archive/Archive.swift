@@ -53,8 +53,8 @@ package struct Archive: Sendable {
         }
     }
 
-    /// The absolute paths of the files behind a view: `outcomes`, `lost`, or one of `tables`. Participants and merchants
-    /// are those of the newest window. The first file is empty, and gives the columns their types.
+    /// The absolute paths of the files behind a view: `outcomes`, `lost`, or one of `tables`. Participants and
+    /// merchants are those of the newest window. The first file is empty, and gives the columns their types.
     package func files(of view: String) -> [String] {
         if view == "lost" { return (["schema/outcomes.parquet"] + lostParts).map { "\(folder)/\($0)" } }
         let shown = view == "participants" || view == "merchants" ? manifests.suffix(1) : manifests[...]

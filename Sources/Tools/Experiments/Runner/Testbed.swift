@@ -90,8 +90,8 @@ package struct Testbed: Sendable {
         }
     }
 
-    /// Takes a cluster that runs. Ends its faults, and returns when it is healthy. If its nodes run elsewhere, call this
-    /// inside `Supervisor.visit`.
+    /// Takes a cluster that runs. Ends its faults, and returns when it is healthy. If its nodes run elsewhere, call
+    /// this inside `Supervisor.visit`.
     package static func attach(to workspace: Workspace, log: @escaping Log = { _ in }) async throws -> Testbed {
         try workspace.requireRunning()
         let supervisor = SupervisorClient(workspace, progress: log)

@@ -77,8 +77,8 @@ extension Workspace {
     private var allDisksLost: LaunchError {
         .configuration(
             "the cluster in \(root) was founded before, and no node has its data any more. It is never founded again. "
-                + "Bring the data directories back, or restore a backup with 'suanpan cluster init --restore DIR\(flag)'. "
-                + "Without both, the payments are lost: 'suanpan cluster purge\(flag)' makes room for a new cluster, which has another id"
-        )
+                + "Bring the data directories back, or restore a backup: 'suanpan cluster init --restore DIR\(flag)'. "
+                + "Without both, the payments are lost: 'suanpan cluster purge\(flag)' makes room for a new cluster, "
+                + "which has another id")
     }
 }

@@ -46,7 +46,8 @@ final class BackupLog: CommittedLog {
     private func take(_ base: BackupFolder.Base) {
         func lack(_ file: String) {
             findings.problem(
-                "\(folder.files.directory)/\(file) is missing or damaged, and \(base.name) needs it: take it from a copy"
+                "\(folder.files.directory)/\(file) is missing or damaged, and \(base.name) needs it: "
+                    + "take it from a copy"
             )
         }
         let state = "checkpoint\(base.name.dropFirst(4)).state"

@@ -196,8 +196,8 @@ package final class LiveReplay {
         return row >= 0 ? model.accounts[row] : nil
     }
 
-    /// Whether a participant's net debit cap was ever lowered, or an epoch took money from it. Only then may it owe more
-    /// than allowed.
+    /// Whether a participant's net debit cap was ever lowered, or an epoch took money from it. Only then may it owe
+    /// more than allowed.
     package func wasLowered(_ participant: ParticipantID, in shard: ShardID) -> Bool {
         account(participant, shard)?.wasLowered ?? false
     }

@@ -105,8 +105,8 @@ extension [ShardModel] {
     /// The epochs that any shard has begun, ascending.
     var epochs: [Epoch] { Set(flatMap { $0.epochStarts.map(\.epoch) }).sorted() }
 
-    /// The windows in which an epoch may have booked something that belongs to another one of them. For a shard that has
-    /// not begun the epoch, its present windows count.
+    /// The windows in which an epoch may have booked something that belongs to another one of them. For a shard that
+    /// has not begun the epoch, its present windows count.
     func windows(of epoch: Epoch) -> ClosedRange<WindowID> {
         let ends = flatMap { model -> [WindowID] in
             let start = model.epochStarts.first { $0.epoch >= epoch }

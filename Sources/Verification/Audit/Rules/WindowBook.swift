@@ -129,8 +129,8 @@ final class WindowBook {
         }
     }
 
-    /// Says which shard uses windows that the directory has not decided; `nil` if none does, or if the directory has yet
-    /// to recall them.
+    /// Says which shard uses windows that the directory has not decided; `nil` if none does, or if the directory has
+    /// yet to recall them.
     var fault: String? {
         guard announced <= epoch, received.state.open > state.open || received.state.settled > state.settled else {
             return nil

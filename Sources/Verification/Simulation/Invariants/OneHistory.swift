@@ -153,7 +153,8 @@ extension Checker {
     func resumed(after part: FeedPart, with lines: [FeedLine], _ listener: FeedInterest, hasGaps: Bool) {
         guard violation == nil, !isOutdated(part.shard) else { return }
         let difference = notifiedPayments.observed(
-            lines, of: part.shard, to: listener, from: .zero, next: part.next, isExpired: hasGaps, replay)
+            lines, of: part.shard, to: listener, from: .zero, next: part.next, isExpired: hasGaps, isAfterLoss: true,
+            replay)
         report(OneHistory.self, oneHistory.resumed(in: part.epoch, difference: difference))
     }
 }
