@@ -227,6 +227,11 @@ extension World {
     /// The operators do what the command's message says.
     func refused(_ refusal: Recovery.Refusal) {
         if case .givenUp(let node) = refusal, machine(node).unmounted == nil { wipe(machine(node), downFor: 100_000) }
+        // A node that crashed as it began a restore has an identity, and waits for a map that no peer has.
+        guard case .silent(let nodes) = refusal, disaster.usesBackup else { return }
+        for one in nodes.map(machine) where one.newcomer != nil && one.replica == nil && one.unmounted == nil {
+            wipe(one, downFor: 100_000)
+        }
     }
 
     /// Whether a node has a replica that can never follow its shard again. The status says so.
