@@ -29,6 +29,7 @@ extension RealProcesses {
 
         let recovered = try cluster.run("cluster", "recover", "--accept-loss")
         #expect(recovered.code == 0, "\(recovered)")
+        try cluster.settleDifference()
         try cluster.awaitHealth("healthy: ", code: 0)
         try cluster.awaitCaughtUp()
         try cluster.expectValid(journal: load.journal, acknowledged: try Journal.read(load.journal))
@@ -147,11 +148,17 @@ extension RealProcesses {
         #expect(found.code == 78 && found.error.contains("suanpan cluster restart 1 --wipe"), "\(found)")
         try cluster.mustRun(["cluster", "restart", "1", "--wipe"])
         try cluster.restart(.node(2))
-        let shown = try cluster.run("settle")
-        let digest = try #require(shown.error.firstMatch(of: /settle --confirm (\w+)/), "\(shown)").1
-        try cluster.mustRun(["settle", "--confirm", "\(digest)"])
+        try cluster.settleDifference()
         try cluster.awaitHealth("healthy: ", code: 0)
         try cluster.awaitCaughtUp()
         try cluster.expectValid(journal: load.journal, acknowledged: try Journal.read(load.journal))
+    }
+}
+
+extension LocalCluster {
+    fileprivate func settleDifference() throws {
+        let shown = try run("settle")
+        let digest = try #require(shown.error.firstMatch(of: /settle --confirm (\w+)/), "\(shown)").1
+        try mustRun(["settle", "--confirm", "\(digest)"])
     }
 }

@@ -10,6 +10,10 @@ import Text
 struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup", abstract: "Back the cluster up continuously, and verify a backup.",
+        discussion: """
+            Example:
+              suanpan backup saved
+            """,
         subcommands: [BackupRun.self, BackupVerify.self], defaultSubcommand: BackupRun.self)
 }
 
