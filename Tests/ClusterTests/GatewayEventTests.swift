@@ -173,7 +173,7 @@ extension RealProcesses {
     }
 }
 
-struct GatewayEvent: Decodable {
+private struct GatewayEvent: Decodable {
     struct Payment: Decodable {
         struct Party: Decodable { let name: String? }
         let id, ledgerId: String
@@ -182,7 +182,6 @@ struct GatewayEvent: Decodable {
     }
 
     let type: String
-    let was: String?
     let payment: Payment
 
     /// The type and the reference.
@@ -190,7 +189,7 @@ struct GatewayEvent: Decodable {
 }
 
 /// Follows a participant's events, as a bank does.
-struct EventReader {
+private struct EventReader {
     let caller: GatewayCaller
     var cursor: String?
 
@@ -213,7 +212,7 @@ struct EventReader {
 
 extension GatewayCaller {
     /// - Parameter timeout: with one, the creditor authorises the payment.
-    func transfer(
+    fileprivate func transfer(
         _ reference: String, _ amount: Int, to creditor: Int, timeout: Int? = nil, wait: Int = 20
     ) throws -> Reply {
         let authorisation = timeout.map { #""authorisedBy": "creditor", "authorisationTimeout": \#($0), "# } ?? ""
@@ -227,7 +226,7 @@ extension GatewayCaller {
     }
 
     /// Waits until the window is closed.
-    func statement(_ window: Int) throws -> Reply {
+    fileprivate func statement(_ window: Int) throws -> Reply {
         let path = "/v1/statements/\(participant)/\(window)"
         try eventually("the statement of window \(window)") { try get(path).status != 409 }
         return try get(path)

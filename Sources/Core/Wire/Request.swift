@@ -36,7 +36,6 @@ public enum Senders: Hashable, Sendable {
     /// Every certificate of the cluster. The reply may still depend on the sender.
     case anybody
     case operators
-    case backups
     case operatorsAndSettlementAgents
     case overseers
     case overseersAndParticipant(ParticipantID)

@@ -22,9 +22,7 @@ struct Suanpan: ParsableCommand {
         groupedSubcommands: [
             CommandGroup(
                 name: "Cluster",
-                subcommands: [
-                    ClusterCommand.self, NodeCommand.self, GatewayCommand.self, BackupCommand.self, ConsoleCommand.self,
-                ]),
+                subcommands: [ClusterCommand.self, NodeCommand.self, GatewayCommand.self, ConsoleCommand.self]),
             CommandGroup(
                 name: "Payment",
                 subcommands: [

@@ -55,9 +55,12 @@ extension ClearingShard {
         let now = engine.now
         // The flush mark takes effect after the entry's payments. So the credits of these payments leave at once. The
         // first entry after a cut-off also notifies the other shards that no more credits of the last window follow.
-        if isBehind(engine.windows)
-            || now - lastFlush >= Limits.flushInterval
-                && (open.records > 0 || ledger.hasClosableCredits || owesTime(in: engine))
+        let isRestarting = awaitsRestart
+        if isRestarting { addRestarts(now: now) }
+        if !isRestarting,
+            isBehind(engine.windows)
+                || now - lastFlush >= Limits.flushInterval
+                    && (open.records > 0 || ledger.hasClosableCredits || owesTime(in: engine))
         {
             open.flush = true
             lastFlush = now

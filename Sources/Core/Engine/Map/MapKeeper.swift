@@ -19,7 +19,7 @@ final class MapKeeper {
 
     /// - Parameter map: a committed one.
     func offer(_ map: ClusterMap, in engine: Engine) {
-        if map.number > newest.number, engine.isAdmitted(by: map) { newest = map }
+        if map.number > newest.number { newest = map }
         save(in: engine)
     }
 
@@ -32,9 +32,7 @@ final class MapKeeper {
                 retryAt = engine.now + .seconds(1)
                 return engine.emit(.mapNotWritten, ["map": "\(map.number)", "error": "\(error)"])
             }
-            let beginsEpoch = map.epoch > current.epoch
             current = map
-            if beginsEpoch { engine.enterEpoch() }
             engine.followMap()
             save(in: engine)
         }
@@ -82,12 +80,8 @@ extension Engine {
         markDirty(connection)
     }
 
-    func isOfThisCluster(_ map: ClusterMap) -> Bool {
-        map.topology.cluster == configuration.topology.cluster && TopologyDigest(map) == topologyDigest
-    }
-
     func receive(_ map: ClusterMap, on connection: Connection) {
-        guard isOfThisCluster(map) else {
+        guard map.topology.cluster == configuration.topology.cluster, TopologyDigest(map) == topologyDigest else {
             return refuseAndClose(connection, .wrongCluster, "a map of another cluster")
         }
         maps.offer(map, in: self)

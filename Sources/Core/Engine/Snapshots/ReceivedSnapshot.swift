@@ -1,5 +1,4 @@
 import Ledger
-import LogStore
 import Wire
 
 /// The part of a snapshot that has arrived, and the ledger that is restored from it.

@@ -1,5 +1,62 @@
 import ClearingModel
+import Raft
 import Wire
+
+/// The position of a snapshot in the log: the last entry that the snapshot's state includes.
+struct SnapshotHead: Equatable {
+    var index: LogIndex
+    var term: Term
+    /// The membership after the entry at `index`.
+    var membership: Membership
+}
+
+/// A piece of a snapshot. A snapshot consists of the state section, followed by the index section.
+///
+/// Every chunk describes the whole snapshot. So the receiver notices at once if a chunk belongs to another snapshot.
+struct SnapshotChunk: WireStruct {
+    var shard: ShardID
+    /// The sender chooses this number. Another number means another snapshot.
+    var id: UInt64
+    var head: SnapshotHead
+    var stateBytes: UInt64
+    var indexBytes: UInt64
+    /// CRC-32C of this chunk's bytes.
+    var checksum: UInt32
+    var offset: UInt64
+
+    /// A receiver refuses larger snapshots. With the limits in `Limits`, a shard stays far below this size.
+    static let maximumBytes: UInt64 = 1 << 36
+
+    static let blank = SnapshotChunk(
+        shard: .directory, id: 0, head: SnapshotHead(index: .zero, term: .zero, membership: .empty), stateBytes: 0,
+        indexBytes: 0, checksum: 0, offset: 0)
+
+    mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&shard)
+        try coder.zeros(2, "snapshot reserved")
+        try coder.field(&checksum)
+        try coder.field(&id)
+        try coder.field(&head.index)
+        try coder.field(&head.term)
+        try coder.field(&stateBytes)
+        try coder.field(&indexBytes)
+        try coder.field(&offset)
+        try coder.field(&head.membership)
+        try coder.check(
+            head.index > .zero && stateBytes > 0 && stateBytes <= Self.maximumBytes
+                && indexBytes <= Self.maximumBytes, "snapshot size", stateBytes)
+        try coder.check(offset < stateBytes + indexBytes, "snapshot offset", offset)
+    }
+
+    /// Reads a chunk and its bytes. The bytes fill the rest of the frame.
+    static func decode(_ reader: inout WireReader) throws(WireError) -> (SnapshotChunk, UnsafeRawBufferPointer) {
+        let chunk = try SnapshotChunk(decoding: &reader)
+        guard reader.left > 0, UInt64(reader.left) <= chunk.stateBytes + chunk.indexBytes - chunk.offset else {
+            throw .invalid(field: "snapshot offset", value: chunk.offset)
+        }
+        return (chunk, try reader.raw(reader.left))
+    }
+}
 
 /// The reply of a snapshot's receiver.
 struct SnapshotReply: WireStruct {

@@ -22,7 +22,6 @@ extension ShardLedger {
         precondition(
             header.horizon >= horizon && header.horizon.rawValue % UInt64(options.runRecords) == 0,
             "the horizon goes forward, from the start of one memtable to that of another")
-        if term.epoch > epoch { begin(term.epoch, in: header.windows.open) }
         horizon = header.horizon
         appliedIndex = index
         appliedTerm = term
@@ -53,9 +52,10 @@ extension ShardLedger {
         switch section {
         case .creditBatch(let batch): apply(batch)
         case .creditConfirmation(let confirmation): apply(confirmation)
+        case .creditRestart(let restart): apply(restart)
         case .directoryUpdate(let update): apply(update)
         case .marker(let marker): apply(marker)
-        case .directoryChange, .secret, .windowOperation, .clusterMap, .epochBegins:
+        case .directoryChange, .secret, .windowOperation, .clusterMap:
             preconditionFailure("a section of the directory in a clearing shard's log")
         }
     }

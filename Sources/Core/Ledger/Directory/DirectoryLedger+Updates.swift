@@ -54,7 +54,6 @@ extension DirectoryLedger {
         writer.id(appliedTerm)
         writer.id(lastLedgerTime)
         writer.id(version)
-        writer.u64(recallsAfter?.rawValue ?? .max)
         writer.u64(commandCount)
         writer.u64(appliedBytes)
         calendar.encode(into: &writer)
@@ -93,7 +92,6 @@ extension DirectoryLedger {
             let term: Term = try reader.id()
             let time: WallTime = try reader.id()
             let version: DirectoryVersion = try reader.id()
-            let recalls = try reader.u64()
             let commands = try reader.u64()
             let bytes = try reader.u64()
             self.init(
@@ -103,7 +101,6 @@ extension DirectoryLedger {
             appliedTerm = term
             lastLedgerTime = time
             self.version = version
-            recallsAfter = recalls == .max ? nil : DirectoryVersion(recalls)
             commandCount = commands
             appliedBytes = bytes
             checkpointedBytes = bytes

@@ -34,8 +34,6 @@ final class NodeConnection: SecureConnectionDelegate {
         var port: UInt16
         /// `nil` = any node of the cluster may be there.
         var node: NodeID?
-        /// The name of the own certificate.
-        var holder = "operator"
     }
 
     typealias Reply = Result<[UInt8], NodeError>
@@ -110,7 +108,7 @@ final class NodeConnection: SecureConnectionDelegate {
         let context: TLSContext
         do {
             TLSContext.keepLibraryAtExit()
-            context = try TLSContext(role: .client, credentials: key.certificates.credentials(key.holder))
+            context = try TLSContext(role: .client, credentials: key.certificates.credentials("operator"))
         } catch {
             return end(.certificate("\(error)"))
         }

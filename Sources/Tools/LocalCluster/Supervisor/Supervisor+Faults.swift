@@ -9,11 +9,8 @@ extension Supervisor {
     /// Returns as soon as the fault has its effect. A node that is down or paused gets it when it is back.
     ///
     /// - Parameter keeper: the process with which the fault ends.
-    func inject(_ fault: Fault, for duration: Duration?, keeper: Int32?, acceptsLoss: Bool) async throws -> ActiveFault
-    {
-        var new = try await change {
-            try await $0.begin(fault, for: duration, keeper: keeper, acceptsLoss: acceptsLoss)
-        }
+    func inject(_ fault: Fault, for duration: Duration?, keeper: Int32?) async throws -> ActiveFault {
+        var new = try await change { try await $0.begin(fault, for: duration, keeper: keeper) }
         // Simulated banks learn of their faults from the supervisor's greeting.
         _ = try? await waitUntil(every: .milliseconds(10), for: .seconds(10)) {
             guard let banks = now[Child.banks().name], banks.isRunning else { return true }
@@ -23,13 +20,11 @@ extension Supervisor {
         return new
     }
 
-    private func begin(_ fault: Fault, for duration: Duration?, keeper: Int32?, acceptsLoss: Bool) async throws
-        -> ActiveFault
-    {
+    private func begin(_ fault: Fault, for duration: Duration?, keeper: Int32?) async throws -> ActiveFault {
         try requireRunning()
         let status = try await workspace.survey()
         var new = try ActiveFault(fault, in: status, children: now.children.map(\.name))
-        try check(new, status, acceptsLoss: acceptsLoss)
+        try check(new, status)
         newestFault += 1
         let number = newestFault
         (new.number, new.keeper) = (number, keeper)

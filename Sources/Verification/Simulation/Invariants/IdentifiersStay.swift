@@ -4,18 +4,13 @@ import ClearingModel
 struct IdentifiersStay: Invariant {
     static let rule = "a BIC or a member id, together with a currency, never moves to another participant"
     private(set) var tally = Tally()
-    /// With the directory's last committed entry at the first acknowledgement.
-    private var owners: [String: (participant: ParticipantID, since: LogIndex)] = [:]
+    private var owners: [String: ParticipantID] = [:]
 
-    /// The directory has lost its entries after this one.
-    mutating func forget(after index: LogIndex) { owners = owners.filter { $1.since <= index } }
-
-    mutating func acknowledged(_ profile: ParticipantProfile, currency: UInt16, at index: LogIndex) -> String? {
+    mutating func acknowledged(_ profile: ParticipantProfile, currency: UInt16) -> String? {
         tally.checks += 1
         for identifier in profile.identifiers {
-            let key = "\(identifier) \(currency)"
-            if owners[key] == nil { owners[key] = (profile.participant, index) }
-            if let owner = owners[key]?.participant, owner != profile.participant {
+            let owner = owners.updateValue(profile.participant, forKey: "\(identifier) \(currency)")
+            if let owner, owner != profile.participant {
                 return "\(identifier) belonged to participant \(owner), and now belongs to \(profile.participant)"
             }
         }
@@ -26,8 +21,6 @@ struct IdentifiersStay: Invariant {
 extension Checker {
     /// The directory has acknowledged a profile.
     func acknowledged(_ profile: ParticipantProfile, currency: UInt16) {
-        guard !isOutdated(.directory) else { return }
-        let committed = references[ShardID.directory.position].committed
-        report(IdentifiersStay.self, identifiersStay.acknowledged(profile, currency: currency, at: committed))
+        report(IdentifiersStay.self, identifiersStay.acknowledged(profile, currency: currency))
     }
 }

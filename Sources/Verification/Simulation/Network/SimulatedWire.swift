@@ -1,4 +1,3 @@
-import ClearingModel
 import DequeModule
 import Engine
 import Wire
@@ -9,7 +8,6 @@ final class SimulatedWire {
     enum End {
         case node(Int, ConnectionID)
         case client(Int, connection: UInt32)
-        case command(SimulatedCall)
     }
 
     enum Packet {
@@ -41,8 +39,6 @@ final class SimulatedWire {
     let number: Int
     /// The first side is a node. The second one, a node or a client, has opened the connection.
     let sides: [Side]
-    /// The epoch of the first side. A node that enters another one ends its connections.
-    var epoch = Epoch.zero
     /// The node (the first side) stops reading until the client (the second side) has read half of the bytes that wait
     /// for it.
     var isLimited = false

@@ -1,4 +1,5 @@
 import Glibc
+import LocalCluster
 import Settlement
 import Text
 
