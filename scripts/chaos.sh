@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Injects faults into real clusters under load, and checks every payment: five fixed scenarios, and faults that
+# Injects faults into real clusters under load, and checks every payment: seven fixed scenarios, and faults that
 # the current commit chooses. Takes three minutes on two cores.
 #
-# It fails if a payment is lost or duplicated, if a shard does not recover after a fault, or if a fault of the fixed
-# scenarios affected no payments. It never fails because something was slow. What failed is kept in .build/chaos.
+# It fails if a payment is duplicated or silently lost, if a shard does not recover after a fault, or if a fault of the
+# fixed scenarios affected no payments. It never fails because something was slow. What failed is kept in .build/chaos.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/build.sh
@@ -18,7 +18,8 @@ run() {
     .build/release/suanpan chaos run --out "$runs/$1" --unlimited "${@:2}"
 }
 
-for name in leader-killed-under-load asymmetric-partition city-power-loss-at-peak gateways-killed city-moves; do
+for name in leader-killed-under-load asymmetric-partition city-power-loss-at-peak gateways-killed city-moves \
+    two-disks-lost all-cities-lost; do
     code=0
     run "$name" "$name" --junit "$runs/$name.xml" || code=$?
     # 3 = the machine was too busy to measure times, or a fault was idle. Only an idle fault is a skipped test.

@@ -18,6 +18,7 @@ export SUANPAN_DIR=$work/cluster
 export XDG_STATE_HOME=$PWD/.build/state
 # No cluster takes a port below 7400 by itself.
 address=127.0.0.1:7399
+backup_address=127.0.0.1:7398
 fail() { echo "monitoring-test: $*" >&2; exit 1; }
 
 remove_cluster() {
@@ -59,6 +60,7 @@ begin() {
     for kind in prometheus alerts grafana; do "$suanpan" cluster generate "$kind" --output "$files"; done
     # Prometheus scrapes every second, so that the test need not wait for it.
     sed -i 's/_interval: 5s/_interval: 1s/' "$files/prometheus.yml"
+    echo "  - {job_name: backup, static_configs: [{targets: ['$backup_address']}]}" >>"$files/prometheus.yml"
     # This also checks alerts.yml, because prometheus.yml names it.
     promtool check config "$files/prometheus.yml"
     prometheus --config.file "$files/prometheus.yml" --storage.tsdb.path "$work/data" --web.listen-address "$address" \
@@ -141,9 +143,11 @@ await_alerts DiskFull DiskFillingUp ReplicaNotVoting GatewayCertificateExpiring
 await_alerts CardBooksDiffer ExchangeUnresolved
 rm "$SUANPAN_DIR/gateway/exchanges.sqlite"
 await_alerts ProviderDown
+"$suanpan" backup "$work/backup" --admin "$backup_address" >"$work/backup.log" 2>&1 &
+started+=($!)
 # Two of three cities.
 "$suanpan" cluster kill 1,2,3,4 >/dev/null
-await_alerts NoLeader NodeDown GatewayCheckFailing GatewayBehind
+await_alerts NoLeader NodeDown GatewayCheckFailing GatewayBehind BackupBehind
 "$suanpan" cluster down >/dev/null
 await_alerts GatewayDown
 

@@ -54,6 +54,9 @@ tests:
       - {series: 'up{cluster="0123456789abcdef0123456789abcdef", gateway="1"}', values: 0+0x250}
       - {series: 'suanpan_gateway_check_failing{gateway="2", check="store"}', values: 1+0x250}
       - {series: 'suanpan_gateway_inbox_lag_seconds{gateway="2"}', values: 11+0x250}
+      # One backup is behind, and another one has stopped.
+      - {series: 'suanpan_backup_lag_seconds{instance="1"}', values: 11+0x250}
+      - {series: 'suanpan_backup_lag_seconds{instance="2"}', values: 1 stale _x250}
       - {series: 'suanpan_card_signed_on{gateway="card-link"}', values: 0+0x250}
       - {series: 'suanpan_card_oldest_row_seconds{gateway="card-link"}', values: 16+15x250}
       - {series: 'suanpan_gateway_provider_running{gateway="2"}', values: 0+0x250}
@@ -97,6 +100,7 @@ tests:
           - {labels: '{alertname="SuanpanGatewayCheckFailing"}', value: 1}
           - {labels: '{alertname="SuanpanGatewayBehind"}', value: 1}
           - {labels: '{alertname="SuanpanCardIssuerDown"}', value: 1}
+          - {labels: '{alertname="SuanpanBackupBehind"}', value: 2}
           - {labels: '{alertname="SuanpanGatewayLimitFull"}', value: 1}
           - {labels: '{alertname="SuanpanProviderDown"}', value: 1}
       - expr: *new

@@ -19,10 +19,22 @@ extension AuditedCluster {
         return hashes.withUnsafeBytes { SipHash(cluster: topology.cluster).hash($0) }
     }
 
-    /// The central bank books the next window, if all shards have closed it.
+    /// The central bank books the next window, or the difference after a loss, if all shards have closed it.
     func settleWindow() {
-        let next = directoryLedger.windows.settled.next
-        if isClosed(next) { order(.settled(next, digest: digest(of: next))) }
+        let (next, epoch) = (directoryLedger.windows.settled.next, directoryLedger.epoch)
+        guard directoryLedger.windowReply(.done).settledEpoch == epoch else {
+            if let (last, digest) = difference { order(.settled(last, digest: digest, epoch: epoch)) }
+            return
+        }
+        if isClosed(next) { order(.settled(next, digest: digest(of: next), epoch: epoch)) }
+    }
+
+    /// The last window of the difference, and its digest; `nil` = a shard has not closed it.
+    var difference: (last: WindowID, digest: UInt64)? {
+        let last = ledgers.compactMap(\.epochStarts.last?.window).reduce(directoryLedger.windows.settled.next, max)
+        guard isClosed(last) else { return nil }
+        let hashes = ledgers.map { $0.cumulativeReport(through: last)!.hash.littleEndian }
+        return (last, hashes.withUnsafeBytes { SipHash(cluster: topology.cluster).hash($0) })
     }
 
     /// Nothing new happens, until every credit is posted and all windows before the open one are closed.
@@ -49,6 +61,7 @@ extension AuditedCluster {
             case 1: one.currency = 840
             case 2: one.creditor = people[0].id
             case 3: one.id.instructing = people[0].id
+            case 4..<8: one.timeoutOrReason = UInt16(1 + random.below(4) / 3)
             default: break
             }
             return one
@@ -86,6 +99,7 @@ extension AuditedCluster {
     /// Gives a replay the logs of the first node. The caller must keep the entries as long as the replay.
     func replayed(idSpan: UInt64? = nil) throws -> (replay: LiveReplay, logs: [[RaftEntry]]) {
         let replay = LiveReplay(topology: topology, idSpan: idSpan)
+        replay.announce(term.epoch)
         var logs: [[RaftEntry]] = []
         for (shard, last) in indexes.enumerated() {
             let id = ShardID(UInt16(shard))

@@ -18,7 +18,7 @@ final class AuditedCluster {
     var nodes: [LogHarness]
     /// The nodes that have replicas.
     var awake: [Int]
-    let directoryLedger: DirectoryLedger
+    private(set) var directoryLedger: DirectoryLedger
     private(set) var ledgers: [ShardLedger] = []
     private var sequences: [EntrySequence] = []
     private var directorySequence: EntrySequence
@@ -144,8 +144,7 @@ final class AuditedCluster {
         return (stray, begin..<nodes[0].log.lastAddress.offset)
     }
 
-    /// A shard loses all entries after `index`, as after `cluster recover --accept-loss`. Other shards keep what these
-    /// entries did to them.
+    /// A shard or the directory loses all entries after `index`. The others keep what these entries did to them.
     func goBack(_ shard: Int, to index: LogIndex) throws {
         settle()
         let id = ShardID(UInt16(shard))
@@ -153,12 +152,22 @@ final class AuditedCluster {
         term = term.next
         for node in nodes { node.log.appendTruncate(shard: id, from: index.next, term: term) }
         indexes[shard] = index
-        ledgers[shard - 1] = Self.newLedger(id, topology)
+        defer { noop(id) }
+        guard shard > 0 else {
+            var replies: [DirectoryReply] = []
+            directoryLedger = DirectoryLedger(
+                cluster: topology.cluster, maximumParticipants: topology.maximumParticipants)
+            for entry in kept where entry.kind == .data {
+                directoryLedger.apply(entry.payload.bytes, index: entry.index, term: entry.term, replies: &replies)
+            }
+            withExtendedLifetime(kept) {}
+            return directorySequence = directoryLedger.sequence
+        }
+        (ledgers[shard - 1], released[shard]) = (Self.newLedger(id, topology), nil)
         for entry in kept where entry.kind == .data {
             ledgers[shard - 1].apply(entry.payload, index: entry.index, term: entry.term, decisions: &decisions)
         }
         sequences[shard - 1] = ledgers[shard - 1].sequence
-        noop(id)
     }
 
     /// Lets this many microseconds pass.
@@ -167,12 +176,9 @@ final class AuditedCluster {
     func noop(_ shard: ShardID) { append(.noop, .empty, shard: Int(shard.rawValue)) }
 
     /// Seals an entry, logs it and applies it.
-    ///
-    /// - Parameter section: one more section for the entry, as bytes.
     @discardableResult
     func commit(
-        _ shard: Int, flush: Bool = false, to chosen: [Int]? = nil, section: [UInt8] = [],
-        _ fill: (inout EntryBuilder) -> Void
+        _ shard: Int, flush: Bool = false, to chosen: [Int]? = nil, _ fill: (inout EntryBuilder) -> Void
     ) -> [Decision] {
         wall = WallTime(wall.rawValue + 1_000)
         var builder = EntryBuilder()
@@ -180,7 +186,7 @@ final class AuditedCluster {
         if !deaf.contains(shard) { sequences[shard - 1].windows.raise(to: directoryLedger.windows) }
         sequences[shard - 1].horizon = ledger(shard).memtables.last!.from
         let sealed = sequences[shard - 1].seal(&builder, wall: wall, flush: flush, timeShift: timeShift)
-        let slab = addingFacts(to: sealed.adding(section), of: shard)
+        let slab = addingFacts(to: sealed, of: shard)
         append(.data, slab, shard: shard, to: chosen)
         ledgers[shard - 1].apply(slab, index: indexes[shard], term: term, decisions: &decisions)
         return decisions
@@ -193,14 +199,14 @@ final class AuditedCluster {
 
     /// A payload as some other history would have made it: logged, and applied nowhere.
     func forge(
-        _ shard: Int, windows: WindowState = .first, section: [UInt8] = [], _ add: (inout EntryBuilder) -> Bool
+        _ shard: Int, windows: WindowState = .first, _ add: (inout EntryBuilder) -> Bool
     ) {
         wall = WallTime(wall.rawValue + 1_000)
         sequences[shard - 1].windows.raise(to: windows)
         var builder = EntryBuilder()
         let added = add(&builder)
         precondition(added)
-        append(.data, sequences[shard - 1].seal(&builder, wall: wall, flush: false).adding(section), shard: shard)
+        append(.data, sequences[shard - 1].seal(&builder, wall: wall, flush: false), shard: shard)
     }
 
     func commitDirectory(_ changes: [DirectoryChange]) {

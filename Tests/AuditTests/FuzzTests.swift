@@ -7,12 +7,12 @@ import Wire
 /// Whatever the bytes are, the audit ends with a verdict.
 struct FuzzTests {
     @Test(arguments: UInt64(1)...24)
-    func garbageInFilesNeverStopsTheAudit(seed: UInt64) {
+    func garbageInFilesNeverStopsTheAudit(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let cluster = AuditedCluster(seed: seed, segmentBytes: 128 << 10)
         cluster.prepare()
         for _ in 0..<8 { cluster.round(records: 5) }
-        cluster.restartCredits(of: 1)
+        try cluster.beginEpoch()
         cluster.round(records: 5)
         cluster.checkpointEverywhere(1, on: [0])
         cluster.settle()
@@ -47,12 +47,12 @@ struct FuzzTests {
 
     /// Entries whose checksum is right and whose content is not.
     @Test(arguments: UInt64(1)...24)
-    func malformedEntriesNeverStopTheAudit(seed: UInt64) {
+    func malformedEntriesNeverStopTheAudit(seed: UInt64) throws {
         var random = SeededRandom(seed: seed &+ 1_000)
         let cluster = AuditedCluster(seed: seed)
         cluster.prepare()
         for _ in 0..<6 { cluster.round(records: 3) }
-        cluster.restartCredits(of: 2)
+        try cluster.beginEpoch()
         cluster.round(records: 3)
         for shard in 0...3 {
             var builder = EntryBuilder()
@@ -61,14 +61,14 @@ struct FuzzTests {
                 for record in cluster.records(shard, 3) { builder.append(record) }
             } else {
                 _ = builder.add(DirectoryChangeRequest(changes: [.participant(cluster.population.participants[3])]))
+                _ = builder.add(EpochBegins())
             }
             let next = shard > 0 ? cluster.ledger(shard).nextOrdinal : .zero
-            let restart = shard > 0 ? AuditedCluster.restart(to: 1 + shard % 3, number: 2) : []
             var bytes = Array(
                 builder.seal(
                     ledgerTime: WallTime(cluster.wall.rawValue + 1), firstOrdinal: next,
                     windows: .first, flush: true
-                ).adding(restart).bytes)
+                ).bytes)
             switch random.below(3) {
             case 0: bytes.removeLast(Int(random.below(UInt64(bytes.count))))
             case 1: for _ in 0..<6 { bytes[Int(random.below(UInt64(bytes.count)))] ^= 1 << UInt8(random.below(8)) }

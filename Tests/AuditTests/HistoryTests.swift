@@ -212,7 +212,25 @@ struct RecoveredTests {
         expectValid(cluster)
     }
 
-    @Test func whatTheSurvivorLackedIsMissing() {
+    /// The lost disks come back, with their commit hints and their checkpoints.
+    @Test func anEpochExplainsWhatTheSurvivorLacked() {
+        let fork = Fork(kept: [0, 1], after: 5)
+        for _ in 0..<5 { fork.old.round() }
+        fork.old.hint(fork.kept)
+        fork.old.checkpointEverywhere(1, on: fork.kept)
+        fork.new.wait(1_000_000)
+        fork.new.term = .start(of: Epoch(1))
+        fork.new.recover(on: 2)
+        fork.new.awake = [2]
+        fork.new.enterEpoch()
+        for _ in 0..<10 { fork.new.round() }
+        fork.new.journal = fork.allLines
+        let report = fork.new.expect(.valid)
+        #expect(report.notes.contains { $0.hasPrefix("shard 1: the log of node 2 ends before epoch 1") })
+        #expect(report.payments == UInt64(fork.new.accepted) && report.missing == UInt64(fork.oldLines.count))
+    }
+
+    @Test func withoutAnEpochWhatTheSurvivorLackedIsAProblem() {
         // Nodes 1 and 2 decided five rounds that node 3 never got.
         let fork = Fork(kept: [0, 1], after: 5)
         for _ in 0..<5 { fork.old.round() }

@@ -214,18 +214,6 @@ struct InvalidTests {
         expectInvalid(cluster.audit(), "the stream of credits to shard 2 halts")
     }
 
-    /// The section is too short or too long, has a reserved field, or a number that is too high.
-    @Test(
-        arguments: [
-            [6, 0, 0, 0, 4, 0, 0, 0, 2, 0, 0, 0], [6, 0, 0, 0, 9, 0, 0, 0, 2, 0, 0, 0, 1, 0, 0, 0, 0],
-            [6, 0, 0, 0, 8, 0, 0, 0, 2, 0, 7, 0, 1, 0, 0, 0], [6, 0, 0, 0, 8, 0, 0, 0, 2, 0, 0, 0, 0, 0, 128, 0],
-        ] as [[UInt8]])
-    func aRestartThatIsNone(section: [UInt8]) {
-        let cluster = cluster()
-        cluster.forge(1, section: section) { _ in true }
-        expectInvalid(cluster.audit(), "its checksum is right, but it is no entry")
-    }
-
     // MARK: - The directory and checkpoints
 
     @Test func aLimitThatTheDirectoryNeverSet() {

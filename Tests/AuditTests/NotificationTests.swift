@@ -62,6 +62,16 @@ struct NotificationTests {
         expect(notifications + [again], wrong: 1, "notified twice to its payer and institution")
     }
 
+    @Test func aLossTakesBackOnlyEarlierLinesOfItsSubscriber() throws {
+        let line = try #require(notifications.first { $0.contains("\"shard\":1,") })
+        let lost = line.replacing("\"index\":", with: "\"index\":99").replacing("}", with: ",\"subscriber\":1}")
+        let loss = #"{"lostAfter": 1, "shard": 1, "subscriber": 1}"#
+        let report = cluster.audit(notifications: notifications + [lost, loss])
+        #expect(report.verdict == .valid, "\(report.text)")
+        let others = [loss.replacing("1}", with: "2}"), loss.replacing(": 1, \"sh", with: ": \(UInt64.max), \"sh")]
+        expect(notifications + [loss, lost] + others, wrong: 1, "which decided something else")
+    }
+
     @Test func anotherOutcomeThanTheOneInTheLog() throws {
         var notifications = notifications
         let at = try #require(notifications.firstIndex { $0.contains("\"roles\":2}") })

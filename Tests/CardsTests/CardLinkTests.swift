@@ -74,6 +74,33 @@ final class CardLinkTests {
         #expect(try answer(request) { $0[.responseCode] = code } == [.respond(cardPayment(1).rejecting(reason))])
     }
 
+    @Test func aLostPaymentThatComesAgainChargesTheCardOnce() throws {
+        let payment = cardPayment(1)
+        try pay(payment)
+        #expect(try step(.lost(payment.id)) == [.log(.lost, ["id": "\(payment.id)"]), .respond(payment.accepting)])
+        #expect(try step(.decision(payment.id, Decision(.accepted, .notFound))) == [] && state(payment) == .open)
+        #expect(try see(payment, .reserved) == [.respond(payment.accepting)])
+        #expect(try see(payment.accepting, .accepted) == [] && state(payment) == .booked)
+    }
+
+    @Test func aLostPaymentThatFailsIsReversed() throws {
+        let payment = cardPayment(1)
+        try pay(payment)
+        try step(.lost(payment.id))
+        try answer(see(payment.expiring, .debtorTimeout).sent(.reversal))
+        #expect(try state(payment) == .reversed)
+    }
+
+    @Test func lostRefundsAndLostPaymentsWithRefundsNeedAnOperator() throws {
+        let (payment, back) = (cardPayment(1), refund(2, 100, of: cardPayment(1)))
+        try pay(payment)
+        try answer(see(back, .accepted).sent(.refund))
+        #expect(try file.rows(since: .zero).count == 2)
+        #expect(try step(.lost(payment.id), .lost(back.id)).reasons.count == 2)
+        #expect(try see(back, .accepted) == [] && see(payment.expiring, .debtorTimeout) == [])
+        #expect(try state(payment) == .unresolved && state(back) == .unresolved)
+    }
+
     @Test func aLateApprovalIsRefusedAndReversed() throws {
         let payment = cardPayment(1)
         let request = try see(payment, .reserved).sent(.request)

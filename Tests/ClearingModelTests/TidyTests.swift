@@ -4,13 +4,16 @@ import Testing
 /// Style that tests itself: the sans-IO targets stay free of clocks, randomness, tasks and unordered iteration, and the
 /// parts that must be independent import nothing of each other.
 struct TidyTests {
-    private static let core = ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Meters", "Growth", "Engine"]
+    private static let core = [
+        "ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Meters", "Growth", "Backup", "Engine",
+    ]
     private static let sansIO = core + ["Text", "Client", "Settlement", "Codes", "Audit", "Simulation"]
     /// Files of the audit that read a data directory; its decoder and its model run inside the simulated world. And the
     /// files that use libraries for JSON, encodings, transliteration and SHA-256.
     private static let withIO: Set<String> = [
         "Audit/Decoder/DataFile.swift", "Audit/Decoder/JournalFile.swift", "Audit/Decoder/NodeReader.swift",
-        "Text/JSON.swift", "Text/CSVEncoding.swift", "Codes/Merchant+Fields.swift", "Codes/MerchantCode.swift",
+        "Audit/Decoder/BackupFolder.swift", "Text/JSON.swift", "Text/CSVEncoding.swift", "Codes/Merchant+Fields.swift",
+        "Codes/MerchantCode.swift",
         "Codes/PrintedCode.swift",
     ]
     /// What a sans-IO target may import besides the others.

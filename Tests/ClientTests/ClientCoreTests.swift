@@ -375,14 +375,12 @@ struct ClientCoreTests {
         #expect(page.result == .notClosed && page.shard == ShardID(2))
     }
 
-    @Test("a request is not taken if the topology lacks its target, or if an unsafe recovery names no node")
+    @Test("a request is not taken if the topology lacks its target")
     func withoutTarget() {
         var world = World()
         let beyond = ShardID(UInt16(world.core.topology.placements.count))
-        for operation in [Operation.transferLeadership(shard: beyond, to: nil), .recoverShard(ShardID(1))] {
-            let taken = world.core.call(
-                OperateRequest(operation), deadline: world.now + .seconds(1), token: 0, now: world.now, &world.out)
-            #expect(!taken)
-        }
+        let request = OperateRequest(.transferLeadership(shard: beyond, to: nil))
+        let taken = world.core.call(request, deadline: world.now + .seconds(1), token: 0, now: world.now, &world.out)
+        #expect(!taken)
     }
 }

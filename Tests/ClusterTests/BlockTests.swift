@@ -45,8 +45,8 @@ extension RealProcesses {
         for node in replicas[1...] { try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data") }
         try cluster.mustRun(["cluster", "restart", "\(replicas[0])"])
         let recovered = try cluster.mustRun(["cluster", "recover", "--accept-loss"])
-        #expect(recovered.out.contains("import participants, permissions and blocks again"), "\(recovered)")
-        #expect(try block("list") == "no account is blocked\n")
+        #expect(recovered.out.contains("repeat the last changes of the directory"), "\(recovered)")
+        #expect(try block("list").contains(token), "the directory has recalled the blocks")
         try block("add", "21", "--account", "555", "--scope", "receiving")
         let status = try cluster.status()
         let versions = (status.shards + [status.directory]).map(\.directoryVersion)

@@ -123,6 +123,7 @@ private struct ExampleShell {
         if words.first == "console" { return "http://" }
         if words.first == "gateway", !words.contains("add"), !words.contains("--list") { return "listening" }
         if words.starts(with: ["simulate", "issuer"]) { return "listens" }
+        if words.first == "backup", !words.contains("verify") { return "is current" }
         if words.first == "node" { return "node_waiting" }
         let isEndless =
             words.starts(with: ["payment", "subscribe"]) || words.contains("--follow") || words.contains("--watch")

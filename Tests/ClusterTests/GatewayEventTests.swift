@@ -173,7 +173,7 @@ extension RealProcesses {
     }
 }
 
-private struct GatewayEvent: Decodable {
+struct GatewayEvent: Decodable {
     struct Payment: Decodable {
         struct Party: Decodable { let name: String? }
         let id, ledgerId: String
@@ -182,6 +182,7 @@ private struct GatewayEvent: Decodable {
     }
 
     let type: String
+    let was: String?
     let payment: Payment
 
     /// The type and the reference.
@@ -189,7 +190,7 @@ private struct GatewayEvent: Decodable {
 }
 
 /// Follows a participant's events, as a bank does.
-private struct EventReader {
+struct EventReader {
     let caller: GatewayCaller
     var cursor: String?
 
@@ -212,7 +213,7 @@ private struct EventReader {
 
 extension GatewayCaller {
     /// - Parameter timeout: with one, the creditor authorises the payment.
-    fileprivate func transfer(
+    func transfer(
         _ reference: String, _ amount: Int, to creditor: Int, timeout: Int? = nil, wait: Int = 20
     ) throws -> Reply {
         let authorisation = timeout.map { #""authorisedBy": "creditor", "authorisationTimeout": \#($0), "# } ?? ""
@@ -226,7 +227,7 @@ extension GatewayCaller {
     }
 
     /// Waits until the window is closed.
-    fileprivate func statement(_ window: Int) throws -> Reply {
+    func statement(_ window: Int) throws -> Reply {
         let path = "/v1/statements/\(participant)/\(window)"
         try eventually("the statement of window \(window)") { try get(path).status != 409 }
         return try get(path)

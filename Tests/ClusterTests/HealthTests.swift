@@ -84,19 +84,15 @@ extension RealProcesses {
         }
         let confirmed = Date()
         try cluster.kill(.node(3))
-        let end = try cluster.logOffset(of: payment, on: 3)
-        try cluster.endLog(of: 3, at: end)
+        try cluster.endLog(of: 3, at: cluster.logOffset(of: payment, on: 3))
         try cluster.restart(.node(3))
-        let lost = "its disk has lost entries that it had acknowledged"
-        try cluster.awaitHealth("degraded: node 3 is not voting in shard 1\n  \(lost):", code: 4)
-        try cluster.expectOut(3, of: ["1"], why: lost)
-        #expect(cluster.log(of: 1).contains("event=replica_quarantined"))
+        try eventually("a peer notices it") { cluster.log(of: 3).contains("event=disk_copied_back") }
+        try cluster.awaitHealth("healthy: ", code: 0)
 
         // A node writes once a second what is committed. Only then can it contradict the others after a restart.
         try eventually("node 1 has written what is committed") { Date().timeIntervalSince(confirmed) > 2 }
         try cluster.kill(.all)
-        try cluster.endLog(of: 2, at: cluster.logOffset(of: payment, on: 2))
-        try cluster.endLog(of: 3, at: end)
+        for node in [2, 3] { try cluster.endLog(of: node, at: cluster.logOffset(of: payment, on: node)) }
         try cluster.mustRun(["cluster", "restart", "2,3"])
         try eventually("another payment takes its place") { try cluster.submit(Payment(sequence: 2)).code == 0 }
         try cluster.restart(.node(1))

@@ -118,8 +118,9 @@ extension LocalCluster {
         do {
             try eventually("all replicas caught up", seconds: seconds) {
                 let reports = try status().nodes.compactMap { try report(of: $0) }
-                guard reports.count == reports.first?.shards.first?.replicas.count else { return false }
-                let groups = Dictionary(grouping: reports.flatMap(\.shards), by: \.id)
+                let replicas = reports.flatMap(\.shards).filter { !$0.replicas.isEmpty }
+                guard !replicas.isEmpty else { return false }
+                let groups = Dictionary(grouping: replicas, by: \.id)
                 last = groups.map { "\($0): \($1.map { "\($0.role) \($0.applied)/\($0.commit)" })" }.description
                 return groups.values.allSatisfy { replicas in
                     guard let leader = replicas.first(where: { $0.role == "leader" }) else { return false }

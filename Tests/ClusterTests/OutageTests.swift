@@ -29,6 +29,7 @@ extension RealProcesses {
 
         let recovered = try cluster.run("cluster", "recover", "--accept-loss")
         #expect(recovered.code == 0, "\(recovered)")
+        try cluster.settleDifference()
         try cluster.awaitHealth("healthy: ", code: 0)
         try cluster.awaitCaughtUp()
         try cluster.expectValid(journal: load.journal, acknowledged: try Journal.read(load.journal))
@@ -128,7 +129,7 @@ extension RealProcesses {
         let (data, moved) = ("\(cluster.path)/node-1/data", "\(cluster.path)/node-1/moved")
         try FileManager.default.moveItem(atPath: data, toPath: moved)
         try FileManager.default.removeItem(atPath: "\(cluster.path)/node-2/data")
-        #expect(try cluster.run("cluster", "recover").code == 69)
+        #expect(try cluster.run("cluster", "recover").error.contains("suanpan cluster restart 3"))
         try cluster.restart(.node(3))
         let status = try cluster.run("cluster", "status")
         let advice = "node 1 is stopped, and its disk is empty:\n    suanpan cluster recover "
@@ -147,8 +148,17 @@ extension RealProcesses {
         #expect(found.code == 78 && found.error.contains("suanpan cluster restart 1 --wipe"), "\(found)")
         try cluster.mustRun(["cluster", "restart", "1", "--wipe"])
         try cluster.restart(.node(2))
+        try cluster.settleDifference()
         try cluster.awaitHealth("healthy: ", code: 0)
         try cluster.awaitCaughtUp()
         try cluster.expectValid(journal: load.journal, acknowledged: try Journal.read(load.journal))
+    }
+}
+
+extension LocalCluster {
+    fileprivate func settleDifference() throws {
+        let shown = try run("settle")
+        let digest = try #require(shown.error.firstMatch(of: /settle --confirm (\w+)/), "\(shown)").1
+        try mustRun(["settle", "--confirm", "\(digest)"])
     }
 }

@@ -327,7 +327,7 @@ extension RealProcesses {
 
 extension LocalCluster {
     /// Submits payments, which must be accepted.
-    fileprivate func pay(_ payments: [Payment]) throws {
+    func pay(_ payments: [Payment]) throws {
         for payment in payments {
             let outcome = try submit(payment)
             guard outcome.code == 0 else { throw Failure("\(outcome)") }
@@ -335,13 +335,13 @@ extension LocalCluster {
     }
 
     /// What a participant has at the settlement agent, as the ledger says.
-    fileprivate func money(of participant: Int) throws -> Int {
+    func money(of participant: Int) throws -> Int {
         let position = try mustRun(["participants", "position", "\(participant)", "--json"]).json
         return (position["prefunded"] as? Int ?? 0) + (position["settled"] as? Int ?? 0)
     }
 
     /// What the central bank says, by participant.
-    fileprivate func centralBank() throws -> [Int: Int] {
+    func centralBank() throws -> [Int: Int] {
         let accounts = try mustRun(["simulate", "central-bank", "--json"]).json["accounts"] as? [[String: Int]] ?? []
         return Dictionary(uniqueKeysWithValues: accounts.map { ($0["participant"] ?? 0, $0["money"] ?? 0) })
     }

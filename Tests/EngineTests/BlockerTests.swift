@@ -40,9 +40,9 @@ struct BlockerTests {
     @Test("too many windows that are not settled")
     func windows() throws {
         let scenario = try Scenario(shards: 1)
-        for window in UInt32(2)...57 { _ = scenario.perform(.cutOff(WindowID(window))) }
+        for window in UInt32(2)...50 { _ = scenario.perform(.cutOff(WindowID(window))) }
         #expect(scenario.cluster.blockers.isEmpty)
-        _ = scenario.perform(.cutOff(WindowID(58)))
+        _ = scenario.perform(.cutOff(WindowID(51)))
         #expect(scenario.cluster.blockers == [.windowsFull])
     }
 }

@@ -133,6 +133,6 @@ struct ClockTests {
             return try body.withUnsafeBytes { try OperateReply.decode($0) }
         }
         #expect(try reply(.transferLeadership(shard: ShardID(9), to: nil)).result == .unknownShard)
-        #expect(try reply(.recoverShard(shard)).result == .notNow)
+        #expect(try reply(.transferLeadership(shard: shard, to: NodeID(9))).result == .unknownNode)
     }
 }

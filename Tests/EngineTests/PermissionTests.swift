@@ -1,3 +1,4 @@
+import Backup
 import ClearingModel
 import TestKit
 import Testing
@@ -74,12 +75,14 @@ struct PermissionTests {
         try expect(".......OR.", CensusRequest())
         try expect(".......O..", MapEditRequest(.rebalance(true), after: 9))
         try expect(".......O..", FoundRequest(.inspect, to: NodeID(1)))
+        try expect(".......O..", RecoveryRequest(to: NodeID(1)))
+        try expect("..........", BackupRequest(to: NodeID(1), shard: shard, mapNumber: 1, part: .base))
+        // No replica waits for a restore.
+        try expect("..........", RestoreRequest(to: NodeID(1), epoch: .zero, end: .blank, base: .blank))
         try expect(".......O..", NodeRequest(.status, to: NodeID(1)))
         let absent = ShardID(9)
         for operation in [
-            Operation.transferLeadership(shard: absent, to: nil), .recoverShard(absent),
-            .restartCredits(source: absent, destination: shard),
-            .confirmDate(shard: absent, today: scenario.day),
+            Operation.transferLeadership(shard: absent, to: nil), .confirmDate(shard: absent, today: scenario.day),
         ] {
             try expect(".......O..", OperateRequest(operation))
         }

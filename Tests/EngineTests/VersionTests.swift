@@ -16,7 +16,7 @@ struct VersionTests {
         cluster.settle()
         let refusal = try #require(client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && client.connection == nil)
-        #expect(refusal.message.contains("protocol version 5, and the other one version 1"), "\(refusal)")
+        #expect(refusal.message.contains("protocol version 6, and the other one version 1"), "\(refusal)")
     }
 
     @Test("a node that writes other entries is refused, with the reason")
@@ -29,7 +29,7 @@ struct VersionTests {
         var notice = WireWriter()
         notice.u8(0)
         // Schema, version of the directory, windows, two times, and no leaderships or state hashes.
-        notice.u16(12)
+        notice.u16(13)
         notice.u64(0)
         notice.u32(1)
         notice.u32(0)
@@ -39,10 +39,12 @@ struct VersionTests {
         // No links, nothing about clients, and no missing runs.
         notice.u32(0)
         notice.u32(0)
+        // Two blank marks of disks.
+        for _ in 0..<5 { notice.u64(0) }
         peer.send(.notice, notice.bytes)
         cluster.settle()
         let refusal = try #require(peer.client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && peer.client.connection == nil)
-        #expect(refusal.message.hasPrefix("node 3 writes entries of schema 12, and node 1 of schema 11"), "\(refusal)")
+        #expect(refusal.message.hasPrefix("node 3 writes entries of schema 13, and node 1 of schema 12"), "\(refusal)")
     }
 }

@@ -50,7 +50,7 @@ struct DrawnScenarioTests {
             case .between(let one, let other, _): targets = [one, other]
             case .ring: targets = []
             }
-        case .bank, .centralBank, .gateway, .day, .addNode, .decommission, .rebalance: targets = []
+        case .bank, .centralBank, .gateway, .day, .addNode, .decommission, .rebalance, .recover: targets = []
         }
         // Several nodes, or all of them, are more than one victim.
         let single = targets.filter { target in

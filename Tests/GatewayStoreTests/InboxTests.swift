@@ -1,4 +1,5 @@
 import ClearingModel
+import Client
 import Foundation
 import GatewayStore
 import TestKit
@@ -11,9 +12,10 @@ private let topology = ClusterTopology.sample(shards: 2)
 /// The line with this ordinal: by default a payment from 1 to 2, in a log with three records an entry.
 private func line(
     _ ordinal: UInt64, shard: UInt16 = 1, _ outcome: Outcome = .accepted, _ record: Instruction? = nil,
-    day: BusinessDay = testDay, window: UInt32 = 1
+    day: BusinessDay = testDay, window: UInt32 = 1, epoch: UInt16 = 0
 ) -> FeedLine {
-    let time = WallTime(day.start(offsetMinutes: Int(topology.calendar.zoneOffsetMinutes)).rawValue + ordinal / 3)
+    let midnight = day.start(offsetMinutes: Int(topology.calendar.zoneOffsetMinutes)).rawValue
+    let time = WallTime(midnight + ordinal / 3 + UInt64(epoch) * 1_000_000)
     return FeedLine(
         Decision(
             outcome: outcome, status: .decided, slot: UInt16(ordinal % 3), window: WindowID(window),
@@ -25,12 +27,22 @@ extension Inbox {
     fileprivate func add(
         _ lines: [FeedLine], _ ordinals: Range<UInt64>, shard: UInt16 = 1,
         for participants: Set<ParticipantID> = [one, two],
-        mayHaveGaps: Bool = false
+        mayHaveGaps: Bool = false, epoch: UInt16 = 0
     ) async throws {
         let range = Ordinal(ordinals.lowerBound)..<Ordinal(ordinals.upperBound)
         try await add(
-            Batch(for: participants, shard: ShardID(shard), ordinals: range, lines: lines, mayHaveGaps: mayHaveGaps),
+            Batch(
+                for: participants, shard: ShardID(shard), ordinals: range, lines: lines, mayHaveGaps: mayHaveGaps,
+                epoch: Epoch(epoch)),
             generation: coverage(of: participants).generation)
+    }
+
+    fileprivate func page(
+        of participant: ParticipantID, after cursor: EventCursor?, limit: Int = 1_000, wait: Duration = .zero
+    ) async throws -> Page {
+        try await page(of: participant, after: cursor, limit: limit, wait: wait) { _, _ in
+            throw StoreError("nothing was lost")
+        }
     }
 }
 
@@ -62,12 +74,12 @@ final class InboxTests: Sendable {
     @Test(arguments: 0..<5 as Range<UInt64>)
     func aCallerThatChangesGatewaysGetsEachEventOnce(seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)
-        let inboxes = [try open("a"), try open("b")]
+        var inboxes = [try open("a"), try open("b")]
         var reached: [[UInt64]] = [[0, 0], [0, 0]]
         var (got, cursor): ([FeedLine], EventCursor?) = ([], nil)
         for step in 0..<2_000 where got.count < 200 {
             if step == 30 {
-                await inboxes[1].discard(because: "a test")
+                inboxes[1] = try open("c")
                 reached[1] = [0, 0]
             }
             let (at, shard) = (Int.random(in: 0...1, using: &random), UInt16.random(in: 1...2, using: &random))
@@ -84,6 +96,79 @@ final class InboxTests: Sendable {
         for shard: UInt16 in 1...2 {
             #expect(got.filter { $0.decision.shard.rawValue == shard } == (0..<100).map { line($0, shard: shard) })
         }
+    }
+
+    /// Each shard has the ordinals below `kept[epoch]` of an older epoch. Those below 3 are of epoch 0.
+    private static func forks(in present: UInt16, kept: [UInt64]) -> Inbox.Forks {
+        { shard, old in
+            let next = kept[Int(old.rawValue)]
+            let time = line(next - 1, epoch: next > kept[0] ? old.rawValue : 0).decision.ledgerTime
+            return Fork(of: shard, in: Epoch(present), time: time, next: Ordinal(next))
+        }
+    }
+
+    @Test func aCallerIsToldOfTheLostEventsThatItHasGot() async throws {
+        let (inbox, forks) = (try open(), Self.forks(in: 1, kept: [3]))
+        try await inbox.add((0..<3).map { line($0) }, 0..<3)
+        let before = try await inbox.page(of: two, after: nil).next
+        try await inbox.add((3..<250).map { line($0) }, 3..<250)
+        let some = try await inbox.page(of: two, after: before, limit: 2).next
+        let all = try await inbox.page(of: two, after: before).next
+        let poll = Task { try await inbox.page(of: two, after: all, limit: 200, wait: .seconds(600), forks: forks) }
+        try await inbox.enter(Epoch(1), of: ShardID(1), for: [one, two], forks: forks)
+        let first = try await poll.value
+        #expect(first.lost == (50..<250).reversed().map { line($0) } && first.lines.isEmpty)
+
+        // The same ids come again, at the same positions. A late batch of the old epoch counts for nothing.
+        let again = (3..<6).map { line($0, epoch: 1) }
+        try await inbox.add([line(3)], 3..<4)
+        try await inbox.add(again, 3..<6, epoch: 1)
+        #expect(try await inbox.lines(of: two, sequences: [4, 7]) == [again[1]])
+        for (cursor, lost) in [(first.next, 3..<50), (some, 3..<5), (before, 3..<3)] as [(_, Range<UInt64>)] {
+            var page = try await inbox.page(of: two, after: cursor, forks: forks)
+            #expect(page.lost == lost.reversed().map { line($0) })
+            let text = try #require(EventCursor("\(page.next)", of: two, in: topology))
+            if !lost.isEmpty { page = try await inbox.page(of: two, after: text, forks: forks) }
+            #expect(page.lines == again && page.lost.isEmpty && !page.hasGap)
+        }
+    }
+
+    @Test func aCallerThatHasSleptThroughTwoLossesIsToldOfItsOwnHistory() async throws {
+        let (inbox, forks) = (try open(), Self.forks(in: 2, kept: [3, 6]))
+        try await inbox.add((0..<9).map { line($0) }, 0..<9)
+        let oldest = try await inbox.page(of: two, after: nil).next
+        try await inbox.enter(Epoch(1), of: ShardID(1), for: [one, two], forks: Self.forks(in: 1, kept: [3]))
+        try await inbox.add((3..<9).map { line($0, epoch: 1) }, 3..<9, epoch: 1)
+        let newer = try await inbox.page(of: two, last: 0).next
+        try await inbox.enter(Epoch(2), of: ShardID(1), for: [one, two], forks: forks)
+        let page = try await inbox.page(of: two, after: oldest, forks: forks)
+        #expect(page.lost == (3..<9).reversed().map { line($0) })
+        #expect(try await inbox.page(of: two, after: page.next).lines == (3..<6).map { line($0, epoch: 1) })
+        #expect(try await inbox.page(of: two, after: newer, forks: forks).lost == [8, 7, 6].map { line($0, epoch: 1) })
+    }
+
+    @Test func aGatewayThatNeverHadTheLostEventsSaysSo() async throws {
+        let (ahead, behind, forks) = (try open("a"), try open("b"), Self.forks(in: 1, kept: [3]))
+        try await ahead.add((0..<6).map { line($0) }, 0..<6)
+        let cursor = try await ahead.page(of: two, after: nil).next
+        let log = (0..<3).map { line($0) } + (3..<9).map { line($0, epoch: 1) }
+        try await behind.enter(Epoch(1), of: ShardID(1), for: [one, two], forks: forks)
+        try await behind.add(log, 0..<9, epoch: 1)
+        let refused = try await behind.page(of: two, after: cursor, forks: forks)
+        #expect(refused.hasGap && refused.lost.isEmpty)
+        #expect(try await behind.page(of: two, after: refused.next).lines == log.suffix(6))
+        // This one has not heard of the loss yet.
+        #expect(try await ahead.page(of: two, after: refused.next).lines.isEmpty)
+    }
+
+    @Test func theLastReportsAreCopiedAgainInANewEpoch() async throws {
+        let (inbox, home) = (try open(), topology.slots.home(of: two))
+        let sums = SettlementRow(participant: two, currency: 156, credits: 5)
+        for window: UInt32 in [1, 70] { try await inbox.keep([sums], of: WindowID(window), on: testDay) }
+        try await inbox.enter(Epoch(1), of: home, for: [two], forks: Self.forks(in: 1, kept: [3]))
+        #expect(try await !inbox.keep([sums], of: WindowID(70), on: testDay))
+        #expect(try await inbox.lastReport(of: [two]) == WindowID(1))
+        #expect(try await inbox.keep([sums], of: WindowID(70), in: Epoch(1), on: testDay))
     }
 
     @Test func aNewParticipantGetsNoEventBeforeItsHistory() async throws {

@@ -14,13 +14,13 @@ struct GoldenBytesTests {
     }
 
     @Test("an entry with every section of a clearing shard")
-    func entry() { expect(EntryFormatTests.full(), 0x2F5D_3320) }
+    func entry() { expect(EntryFormatTests.full(), 0x6EFB_D0B7) }
 
     @Test("the state of a clearing shard")
     func shard() {
         var world = RandomWorld(seed: 11)
         for _ in 0..<400 { world.step() }
-        expect(world.driver.ledger.encodeState(), 0xDE9F_8784)
+        expect(world.driver.ledger.encodeState(), 0x31A7_35A5)
     }
 
     @Test("the state of the directory, and a page of it")
@@ -38,7 +38,7 @@ struct GoldenBytesTests {
         #expect(replies.allSatisfy { $0.failures.isEmpty })
         let reply = driver.apply(.schedule(seconds: 7_200))
         #expect(reply?.result == .done)
-        expect(driver.ledger.encodeState(), 0x03D7_C8EB)
+        expect(driver.ledger.encodeState(), 0x5ABC_023A)
         let page = try #require(driver.ledger.update(after: .zero, maxBytes: 1_000))
         var writer = WireWriter()
         page.encode(into: &writer)

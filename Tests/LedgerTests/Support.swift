@@ -60,6 +60,12 @@ final class ShardDriver {
         return entry(at: wall) { request.append(to: &$0) }
     }
 
+    /// The first entry of an epoch.
+    func begin(_ epoch: UInt16, flush: Bool = false) {
+        term = Term.start(of: Epoch(epoch)).next
+        entry(flush: flush)
+    }
+
     /// The shard goes on from a checkpoint.
     func restart() throws { ledger = try ledger.restored(from: ledger.encodeCheckpoint()) }
 

@@ -146,7 +146,7 @@ struct ClusterHealthTests {
         status.stoppedCredits = ["credits from shard 1 to shard 2, from batch 7 on (mismatch)", "credits from shard 1"]
         let text = """
             degraded: no settlement window closes, because credits have stopped:
-                suanpan cluster recover --credits
+                suanpan cluster recover --copied-back
               credits from shard 1 to shard 2, from batch 7 on (mismatch), and 1 more
 
             """

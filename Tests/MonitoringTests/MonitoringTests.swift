@@ -1,3 +1,4 @@
+import Admin
 import Cards
 import Embedded
 import Engine
@@ -26,10 +27,10 @@ struct MonitoringTests {
     }
 
     @Test func queriesUseOnlyMetricsThatNodesExport() {
-        let metrics = Set((Metric.all + Metric.gateway + Metric.cardLink).flatMap(\.samples))
+        let metrics = Set((Metric.all + Metric.gateway + Metric.cardLink + Metric.backup).flatMap(\.samples))
         // Prometheus adds the last four: see ClusterTopology.metricTargets.
         let labels = Set(
-            (Metric.all + Metric.gateway + Metric.cardLink).flatMap(\.labels) + [
+            (Metric.all + Metric.gateway + Metric.cardLink + Metric.backup).flatMap(\.labels) + [
                 "cluster", "node", "gateway", "alertname",
             ])
         for file in [Self.alerts, Self.dashboard] {

@@ -1,3 +1,4 @@
+import Admin
 import Cards
 import Embedded
 import Engine
@@ -34,7 +35,7 @@ struct ReferenceTests {
             let time = rule.for == "0s" ? "" : ", for \(rule.for)"
             return "- \(link) (\(rule.labels["severity", default: ""])): \(meaning)\(time)"
         }
-        let metrics = (Metric.all + Metric.gateway + Metric.cardLink).map { metric in
+        let metrics = (Metric.all + Metric.gateway + Metric.cardLink + Metric.backup).map { metric in
             let labels = metric.kind == .histogram ? [] : metric.labels
             let name = metric.name + (labels.isEmpty ? "" : "{\(labels.joined(separator: ","))}")
             return "- `\(name)`\(metric.kind == .histogram ? " (histogram)" : ""): \(metric.help)"

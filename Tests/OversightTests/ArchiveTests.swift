@@ -147,6 +147,53 @@ struct ArchiveTests {
         }
     }
 
+    /// Shard 1 loses payments 2 to 4. The creditor's shard had closed window 2, and corrects it in window 3.
+    @Test(arguments: [false, true])
+    func lostOutcomesArePutAsideAndTheirWindowsAddUpTogether(crashes: Bool) async throws {
+        try await withArchiveFolder { folder in
+            let old = (0...4).map { FeedLine(Self.payment(UInt64($0)), second: Double($0), window: $0 == 0 ? 1 : 2) }
+            let reports = [1, 2].map { closedReport(of: old, window: $0) }
+            try await Self.writer(folder, writing: Array(old[..<3]), to: 3)
+            try await Self.writer(folder, writing: Array(old[3...]), to: 5).check(reports, state: NetworkState())
+            var next = FeedCursor.sample(5)
+            next.set(ShardID(1), to: Ordinal(2), in: Epoch(1))
+            let (file, lostAfter) = (URL(fileURLWithPath: "\(folder)/cursor"), [ShardID(1): old[1].decision.ledgerTime])
+            let stored = try Data(contentsOf: file)
+            func open() async throws -> ArchiveWriter { try await Self.writer(folder, writing: [], to: 5) }
+            if crashes {
+                #expect(try await open().enter(next, lostAfter: lostAfter, changed: 3) == 3)
+                try stored.write(to: file)
+            }
+            let writer = try await open()
+            #expect(!writer.hasChanged(1, report: reports[0]) && writer.hasChanged(1, report: reports[1]))
+            #expect(try await writer.enter(next, lostAfter: lostAfter, changed: crashes ? 2 : 3) == (crashes ? 0 : 3))
+            #expect(try Archive(folder: folder).completeWindows == [WindowID(1)])
+
+            next[ShardID(1)] = Ordinal(3)
+            var batch = OutcomeBatch(cursor: next)
+            batch.append([FeedLine(Self.payment(2), second: 9, window: 3)])
+            try await writer.write(batch)
+            func row(_ id: UInt32, debits: UInt128 = 0, credits: UInt128 = 0) -> SettlementRow {
+                SettlementRow(
+                    participant: ParticipantID(id), currency: 156, debits: debits * 5_200, credits: credits * 5_200)
+            }
+            let corrected = [[row(2, credits: 4), row(17, debits: 1)], [row(2, debits: 2), row(17, debits: 1)]]
+            try await writer.check(corrected, state: NetworkState(), togetherThrough: 3)
+            let archive = try Archive(folder: folder)
+            #expect(archive.completeWindows.count == 3 && archive.gaps.isEmpty)
+            let query = "SELECT string_agg(sequence || '@' || settlement_window, ' ' ORDER BY time) AS s FROM"
+            #expect(try await archive.csv("\(query) payments") == "s\n0@1 1@2 2@3\n")
+            #expect(try await archive.csv("\(query) lost") == "s\n2@2 3@2 4@2\n")
+            #expect(FileManager.default.fileExists(atPath: "\(folder)/lost/epoch=1/window=2/reports.parquet"))
+
+            // One more loss opens window 3 again, so window 2 is checked with it. Now the correction is missing.
+            next.set(ShardID(1), to: Ordinal(3), in: Epoch(2))
+            #expect(try await writer.enter(next, lostAfter: [:], changed: 3) == 0 && writer.checked == 1)
+            try await writer.check([corrected[0], [row(17, debits: 1)]], state: NetworkState(), togetherThrough: 3)
+            #expect(try Archive(folder: folder).completeWindows == [WindowID(1)] && !writer.gaps.isEmpty)
+        }
+    }
+
     @Test func aBatchWithManyPartsIsWrittenInSteps() async throws {
         try await withArchiveFolder { folder in
             let next = Array(repeating: "0", count: 100).joined(separator: ".")

@@ -13,6 +13,15 @@ struct RaftBootstrapTests {
         }
     }
 
+    /// All running replicas enter the epoch in which the group is lost.
+    private func enterEpoch(_ cluster: ReplicaGroup) {
+        for node in cluster.nodes { cluster.act(node.id) { $0.enter(Epoch(1), lostIn: Epoch(1), &$2) } }
+    }
+
+    private func recover(_ id: ReplicaID, _ cluster: ReplicaGroup) -> Bool {
+        cluster.act(id) { $0.recoverUnsafely(&$2) } == true
+    }
+
     private func isStill(_ cluster: ReplicaGroup) -> Bool { cluster.nodes.allSatisfy { $0.raft?.role != .leader } }
 
     @Test("a group begins once every voter has said that its disk is new, and not before")
@@ -77,16 +86,17 @@ struct RaftBootstrapTests {
         #expect(isStill(cluster) && cluster[1].lastIndex == last && noticed == [Self.two, Self.three])
 
         // An operator decides; the two replicas stay what they are, learn everything, and vote again.
-        let refusal = cluster.act(Self.one) { raft, _, effects in
-            raft.recoverUnsafely(learners: [Self.two, Self.three], &effects)
-        }
-        #expect(refusal == .some(nil))
-        // As a voter it would be half of the group, and bring it to a halt: what may vote is brought up to date first.
+        enterEpoch(cluster)
+        #expect(recover(Self.one, cluster))
         cluster.run(.milliseconds(20))
+        cluster.change(1, .addLearner(Self.two))
+        // As a voter it would be half of the group, and bring it to a halt: what may vote is brought up to date first.
         #expect(cluster.leader == Self.one && cluster[2].fence == .noVote)
         if case .accepted = cluster.change(1, .promote(Self.two)) {
             Issue.record("a recovering replica became a voter")
         }
+        cluster.run(.milliseconds(200))
+        cluster.change(1, .addLearner(Self.three))
         cluster.run(.seconds(3))
         #expect(cluster.leader == Self.one && cluster[1].commit > last)
         for id in [Self.two, Self.three] {
@@ -184,23 +194,39 @@ struct RaftBootstrapTests {
         #expect(cluster[2].fence == .noVote)
     }
 
-    @Test("which replica may do an unsafe recovery, and which may not")
+    @Test("an unsafe recovery needs an epoch in which the group is lost, and an undamaged replica, and happens once")
     func recoverRefusals() {
-        func recover(_ cluster: ReplicaGroup, _ id: ReplicaID) -> RaftReplica.RecoveryRefusal?? {
-            cluster.act(id) { raft, _, effects in raft.recoverUnsafely(learners: [], &effects) }
-        }
         let cluster = RaftMembershipTests.busy()
-        #expect(recover(cluster, Self.one) == .some(.hasLeader))
-        #expect(recover(cluster, Self.two) == .some(.hasLeader))
-        cluster.crash(Self.one)
-        cluster.crash(Self.two)
-        cluster.startOnNewDisk(Self.two)
-        #expect(recover(cluster, Self.two) == .some(.empty))
+        #expect(!recover(Self.one, cluster) && !recover(Self.two, cluster))
         cluster.crash(Self.three)
         cluster.restart(Self.three, fence: .noCampaign)
-        #expect(recover(cluster, Self.three) == .some(.damaged))
-        cluster.addStranger(replica(4))
-        #expect(recover(cluster, replica(4)) == .some(.notMember))
+        enterEpoch(cluster)
+        #expect(!recover(Self.three, cluster))
+        #expect(recover(Self.two, cluster) && !recover(Self.two, cluster))
+    }
+
+    @Test("a group that is not lost elects a leader in the new epoch, and a lost one waits for the operator")
+    func epochs() {
+        let cluster = RaftMembershipTests.busy()
+        for node in cluster.nodes { cluster.act(node.id) { $0.enter(Epoch(1), lostIn: .zero, &$2) } }
+        cluster.run(.seconds(3))
+        #expect(cluster.leader != nil && cluster[2].lastTerm.epoch == Epoch(1))
+        for node in cluster.nodes { cluster.act(node.id) { $0.enter(Epoch(2), lostIn: Epoch(2), &$2) } }
+        cluster.run(.seconds(5))
+        #expect(isStill(cluster))
+        // The other two still name each other as voters.
+        #expect(recover(Self.three, cluster))
+        cluster.run(.seconds(5))
+        #expect(cluster.nodes.filter { $0.raft?.role == .leader }.map(\.id) == [Self.three])
+    }
+
+    @Test("a replica that distrusts its disk ends its leadership, and votes again after a grant")
+    func distrust() {
+        let cluster = RaftMembershipTests.busy()
+        cluster.act(Self.one) { $0.distrustDisk(&$2) }
+        #expect(cluster[1].role == .follower && cluster[1].fence == .noVote)
+        cluster.run(.seconds(3))
+        #expect(cluster.leader != nil && cluster[1].fence.isEmpty)
     }
 
     @Test("a learner that has everything can be what a group goes on with")
@@ -215,9 +241,10 @@ struct RaftBootstrapTests {
         cluster.crash(Self.one)
         cluster.crash(Self.two)
         cluster.run(.seconds(2))
-        let refusal = cluster.act(Self.three) { raft, _, effects in raft.recoverUnsafely(learners: [], &effects) }
+        enterEpoch(cluster)
+        #expect(recover(Self.three, cluster))
         cluster.run(.seconds(1))
-        #expect(refusal == .some(nil) && cluster.leader == Self.three && cluster[3].commit > last)
+        #expect(cluster.leader == Self.three && cluster[3].commit > last)
     }
 
     /// The first election was cut short by the power: one disk has a term, two have nothing, and nobody has an entry.
@@ -234,10 +261,12 @@ struct RaftBootstrapTests {
         onNewDisks([Self.two, Self.three], of: cluster)
         cluster.run(.seconds(5))
         #expect(isStill(cluster))
-        let refusals = [Self.two, Self.one].map { id in
-            cluster.act(id) { raft, _, effects in raft.recoverUnsafely(learners: [Self.two, Self.three], &effects) }
+        enterEpoch(cluster)
+        #expect(recover(Self.one, cluster))
+        for learner in [Self.two, Self.three] {
+            cluster.run(.milliseconds(200))
+            cluster.change(1, .addLearner(learner))
         }
-        #expect(refusals == [.some(.empty), .some(nil)])
         cluster.run(.seconds(2))
         #expect(cluster.leader == Self.one && cluster[2].fence.isEmpty && cluster[3].commit == cluster[1].commit)
     }
@@ -250,9 +279,8 @@ struct RaftBootstrapTests {
         cluster.crash(Self.two)
         cluster.run(.seconds(3))
         #expect(isStill(cluster))
-        cluster.act(Self.three) { raft, _, effects in
-            _ = raft.recoverUnsafely(learners: [replica(1, 2), replica(2, 2)], &effects)
-        }
+        enterEpoch(cluster)
+        #expect(recover(Self.three, cluster))
         cluster.run(.seconds(1))
         #expect(cluster.leader == Self.three && cluster[3].commit > last)
         cluster.crash(Self.three)
@@ -262,9 +290,10 @@ struct RaftBootstrapTests {
         cluster.run(.milliseconds(100))
         let (term, commit) = (cluster[3].term, cluster[3].commit)
         #expect(cluster.leader == Self.three && commit == cluster[3].lastIndex)
-        // The lost disks turn up again: their replicas are a quorum of the old group, and nobody to this one.
+        // The others return, and enter the epoch. They are a quorum of the old group, and nobody to this one.
         cluster.restart(Self.one)
         cluster.restart(Self.two)
+        enterEpoch(cluster)
         cluster.run(.seconds(3))
         #expect(cluster[3].role == .leader && cluster[3].term == term && cluster[3].commit >= commit)
     }

@@ -72,6 +72,11 @@ struct MutationTests {
         KnownBug(mutation: "promoteBeforeBackfill", seed: 23, seconds: 10, foundBy: ["KeptEntries"]),
         KnownBug(mutation: "removalForgetsLog", seed: 2, seconds: 10, foundBy: ["ElectionSafety"]),
         KnownBug(mutation: "balanceWithoutGain", seed: 24, foundBy: ["MapConverges"]),
+        KnownBug(mutation: "reuseCursor", seed: 10, seconds: 10, foundBy: ["OneHistory", "Liveness"]),
+        KnownBug(mutation: "allowLostDisk", seed: 1, seconds: 10, foundBy: ["OneHistory"]),
+        KnownBug(mutation: "closeBeforeTotals", seed: 1, seconds: 10, foundBy: ["LedgerModel", "NetPositions"]),
+        KnownBug(mutation: "bookAgain", seed: 5, seconds: 10, foundBy: ["MoneyAtCentralBank", "NoWindowRefused"]),
+        KnownBug(mutation: "checkPaidWithdrawal", seed: 1, seconds: 10, foundBy: ["LedgerModel"]),
     ]
 
     /// A change of the world moves the seed: the search begins at the one written down, which saves time, and goes on

@@ -58,6 +58,15 @@ struct SimScenarioTests {
         #expect(run.text.contains("nodeAdmitted 2,") && !run.text.contains("nodeDropped 0"), "\(run.text)")
     }
 
+    @Test("recovers from a loss, and restores a backup", arguments: ["two-disks-lost", "all-cities-lost"])
+    func disasters(name: String) throws {
+        let file = URL(filePath: #filePath).appending(path: "../../../cluster/scenarios/\(name).yaml").standardized
+        let run = try Simulator().run(["--scenario", file.path])
+        #expect(run.status == 0 && !run.text.contains("found nothing to break"), "\(run.text)")
+        #expect(run.text.contains(/shardEntriesLost [1-9]/), "\(run.text)")
+        #expect(run.text.contains(/, restore [1-9]/) == (name == "all-cities-lost"), "\(run.text)")
+    }
+
     @Test("names a fault that cannot be simulated")
     func impossible() throws {
         let run = try run(

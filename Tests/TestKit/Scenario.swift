@@ -1,5 +1,6 @@
 import ClearingModel
 import Engine
+import Growth
 import Testing
 import Wire
 
@@ -214,6 +215,40 @@ package final class Scenario {
     package func edit(_ edit: MapEdit, after edits: UInt64? = nil) -> MapEditReply? {
         let newest = cluster.running.compactMap { $0.engine?.map.edits }.max() ?? 0
         return reply(to: MapEditRequest(edit, after: edits ?? newest), from: .directory)
+    }
+
+    /// Runs the steps of `cluster recover`, and returns the last one.
+    ///
+    /// - Parameter interrupts: ends the recovery before a step.
+    package func recover(
+        lost: [NodeID] = [], isForced: Bool = false, recorded: Epoch = .zero,
+        interrupts: (Recovery.Step) -> Bool = { _ in false }
+    ) -> Recovery.Step {
+        var recovery = Recovery(
+            nodes: cluster.topology.nodes, lost: lost, isForced: isForced, recorded: recorded,
+            number: cluster.now.rawValue, now: cluster.now)
+        let end = cluster.now + .seconds(30)
+        while cluster.now < end, !interrupts(recovery.step) {
+            switch recovery.step {
+            case .send(let request, _): recovery.heard(reply(to: request))
+            case .pause:
+                cluster.run(milliseconds: 100)
+                recovery.resume(now: cluster.now)
+            case .confirm: recovery.confirm()
+            case .restore, .done, .refused: return recovery.step
+            }
+        }
+        return recovery.step
+    }
+
+    private func reply(to request: RecoveryRequest) -> RecoveryReply? {
+        let client = TestClient([.operator("test")])
+        cluster.connect(client, to: request.node)
+        var writer = WireWriter()
+        request.encode(request: 1, into: &writer)
+        cluster.send(writer.bytes, from: client)
+        cluster.settle()
+        return client.reply(to: 1)
     }
 
     package func change(_ changes: [DirectoryChange]) { perform(DirectoryChangeRequest(changes: changes), .directory) }

@@ -105,8 +105,6 @@ enum Samples {
         ], hasMore: true)
     static let operations: [Operation] = [
         .transferLeadership(shard: ShardID(3), to: NodeID(1)), .transferLeadership(shard: ShardID(3), to: nil),
-        .recoverShard(ShardID(4)), .restartCredits(source: ShardID(2), destination: ShardID(3)),
-        .restartCredits(source: ShardID(2), destination: ShardID(3), ticket: 9),
         .confirmDate(shard: ShardID(2), today: BusinessDay(20_780)),
     ]
 
@@ -142,7 +140,26 @@ enum Samples {
             OperateReply(.notNow, message: "not before the own term has committed"), subscribe,
             WindowRequest(), WindowRequest(windowOperations[0]), WindowRequest(windowOperations[1]),
             WindowRequest(windowOperations[2]), windowReply, reportRequest, reportReply,
-        ] + operations.map { OperateRequest($0) } + reads + growth
+        ] + operations.map { OperateRequest($0) } + reads + growth + recovery
+    }
+
+    private static var recovery: [any ClientMessage] {
+        var map = map
+        (map.number, map.recovery) = (2 << 40 | 1, 0x8877_6655_4433_2211)
+        map.survivors = [ClusterMap.Survivor(replica, since: Epoch(1))]
+        map.losses = [ClusterMap.Loss(ShardID(3), in: Epoch(2), kept: LogIndex(40))]
+        let end = LogEnd(ShardID(3), index: LogIndex(41), term: Term(6), ledgerTime: WallTime(7))
+        let left = RecoveryReply.Replica(end: end, isUsable: true, leads: false, epoch: Epoch(1), voters: [replica])
+        var (subscribe, windows, report) = (subscribe, windowReply, reportReply)
+        (subscribe.epoch, windows.epoch, windows.settledEpoch) = (Epoch(2), Epoch(2), Epoch(1))
+        (report.epoch, report.epochWindow) = (Epoch(2), WindowID(4))
+        return [
+            RecoveryRequest(to: NodeID(2)), RecoveryRequest(to: NodeID(2), map: map, leads: [.directory, ShardID(3)]),
+            RecoveryReply(ReplicaID(node: NodeID(2), incarnation: .zero)),
+            RecoveryReply(replica, map: map, replicas: [left]), subscribe, windows, report,
+            WindowRequest(.settled(WindowID(7), digest: 8, epoch: Epoch(2))),
+            ReportRequest(shard: ShardID(3), window: WindowID(2), isCumulative: true),
+        ]
     }
 
     private static var growth: [any ClientMessage] {

@@ -179,6 +179,15 @@ struct MeasurementTests {
                 + "\"window\":1,\"ledgerTime\":5,\"roles\":5}")
         let roles = lines.compactMap { $0.split(separator: ":").last }
         #expect(roles == ["5}", "4}", "2}", "0}"])
+
+        let second = try FeedJournal(path: path)
+        second.receive(part, at: 3, for: [ParticipantID(18)])
+        second.receive(
+            FeedPart(shard: ShardID(2), lines: [], next: .zero, isExpired: false, lostAfter: WallTime(4)), at: 3,
+            for: [ParticipantID(18)])
+        try second.finish()
+        #expect(LoadRunnerTests.lines(path).allSatisfy { $0.hasSuffix(",\"subscriber\":3}") })
+        #expect(LoadRunnerTests.lines(path).last == #"{"lostAfter":4,"shard":2,"subscriber":3}"#)
     }
 
     @Test("fewer connections than nodes, or a warm-up without end, are refused")

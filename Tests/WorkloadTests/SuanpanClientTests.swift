@@ -26,7 +26,8 @@ struct SuanpanClientTests {
             guard case .decided(let decision) = completion.result else { return #expect(Bool(false), "\(completion)") }
             #expect(decision.outcome == .accepted)
         }
-        let operation = try await client.send(OperateRequest(.recoverShard(ShardID(1)), at: NodeID(1)))
+        let operation = try await client.send(
+            OperateRequest(.transferLeadership(shard: ShardID(1), to: nil), at: NodeID(1)))
         #expect(operation == OperateReply(.started, message: "as requested"))
         let changes = (1...2_500).map { DirectoryChange.participant(bank(UInt32($0), netDebitCap: 1)) }
         let change = try await client.change(changes)

@@ -46,7 +46,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A credit stream of shard {{ $labels.shard }} has halted. Some creditors are not credited."
-          remedy: "See which streams have halted: suanpan cluster recover --credits<%dir%>"
+          remedy: "If disks were copied back from old images: suanpan cluster recover --copied-back<%dir%>"
           runbook: "docs/operating/runbook.md#credits-between-shards-have-stopped"
       # more than 8 windows are unsettled
       - alert: SuanpanSettlementBacklog
@@ -367,6 +367,16 @@ groups:
           summary: "A card issuer's books may differ from the ledger."
           remedy: "List what is open: suanpan gateway card-link --list<%dir%>"
           runbook: "docs/operating/runbook.md#cards-fail"
+      # a backup is over 10 s behind, or has stopped within the last day
+      - alert: SuanpanBackupBehind
+        expr: "suanpan_backup_lag_seconds > 10
+          or (max_over_time(suanpan_backup_lag_seconds[1d]) unless suanpan_backup_lag_seconds)"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A backup is behind, or does not run. A restore would lose more payments."
+          remedy: "Read why in the output of its process, or start it again."
+          runbook: "docs/operating/backup.md#the-backup-is-behind"
       # a gateway's certificate expires within 30 days
       - alert: SuanpanGatewayCertificateExpiring
         expr: "suanpan_gateway_certificate_expiry_seconds < 30 * 86400"

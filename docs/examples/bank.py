@@ -36,4 +36,6 @@ while True:
                     [account] = books.execute(query, [payment["original"], kind]).fetchone()
                 books.execute("INSERT OR IGNORE INTO entries VALUES (?, ?, ?, ?, ?)", (payment["ledgerId"],
                     payment["id"], kind, account if account in ACCOUNTS else "suspense", int(payment["amount"])))
+            elif kind == "lost":  # After a disaster. If it is sent again, it comes as a new event.
+                books.execute("DELETE FROM entries WHERE ledgerId = ?", [payment["ledgerId"]])
         books.execute("UPDATE cursor SET next = ?", [page["next"]])

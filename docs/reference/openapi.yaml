@@ -250,8 +250,9 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "410":
           description: |
-            This gateway may lack events after the cursor. Try another gateway. Or continue after the problem's `next`,
-            which skips nothing that is kept, and reconcile your statements.
+            This gateway may lack events after the cursor, or cannot name the lost events that another gateway has given
+            you. Try another gateway. Or continue after the problem's `next`, which skips nothing that is kept, and
+            reconcile your statements.
           content:
             application/problem+json:
               schema: {$ref: "#/components/schemas/Problem"}
@@ -942,9 +943,15 @@ components:
             Book `debit` and `credit`. Respond to an `authorisationRequest`, unless the gateway stands in for you.
             `reservation`: your funds wait for the creditor. `rejection`: release what you hold for the payment.
             `confirmation`: a payment between others, which you have instructed. `agreement`: a signing without money.
+            `lost`: after a disaster, the cluster has lost an event that you have got. Reverse what you have booked from
+            it, and forget its `ledgerId`. If the payment is sent again, it comes as a new event.
           enum: [
             authorisationRequest, reservation, debit, credit, confirmation, agreement, deposit, withdrawal, rejection,
+            lost,
           ]
+        was:
+          type: string
+          description: Only with `lost`. The type of the lost event. The payment then has the status `unknown`.
         payment: {$ref: "#/components/schemas/Payment"}
         iso20022:
           type: object

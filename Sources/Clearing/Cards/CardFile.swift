@@ -59,6 +59,12 @@ package final class CardFile: CardBook {
 
     package func newest() throws -> CardRow? { try rows("ORDER BY reference DESC LIMIT 1").first }
 
+    /// The rows that were made at this time or later.
+    package func rows(since time: WallTime) throws -> [CardRow] {
+        // A reference is never below its time.
+        try rows("WHERE reference >= $1 AND time >= $1", Value(time.rawValue))
+    }
+
     package func put(_ row: CardRow) throws {
         let billing = [row.billing?.amount, row.billing?.rate, row.billing?.currency].map { Value($0 ?? 0) }
         var values = [Value(row.reference), Value(row.trace), Value(row.time.rawValue)]

@@ -14,6 +14,8 @@ package struct CardLink {
         case events([FeedLine])
         /// What the ledger says of an id.
         case decision(TransactionID, Decision)
+        /// The ledger has lost the acceptance of this payment or refund, or the request of an open payment.
+        case lost(TransactionID)
         case connected, disconnected
         case received([UInt8])
     }
@@ -49,6 +51,8 @@ package struct CardLink {
     private var deadlines: [UInt64: MonotonicTime] = [:]
     /// What the issuer has said to open rows. The link declines all others.
     private var verdicts: [UInt64: Outcome] = [:]
+    /// The open rows whose payments the ledger has lost.
+    private var recalled: Set<UInt64> = []
     /// `nil` without a connection.
     private var heardAt: MonotonicTime?
     private var nextNetworkMessage = MonotonicTime.zero
@@ -74,6 +78,7 @@ package struct CardLink {
             switch input {
             case .events(let lines): for line in lines { try take(line) }
             case .decision(let id, let decision): if let row = try book.row(id) { try conclude(row, decision) }
+            case .lost(let id): if let row = try book.row(id) { try lose(row) }
             case .connected: (heardAt, nextNetworkMessage, isSignedOn) = (now, now, false)
             case .disconnected: (heardAt, isSignedOn) = (nil, false)
             case .received(let bytes): try receive(bytes)
@@ -89,7 +94,12 @@ package struct CardLink {
     private mutating func take(_ line: FeedLine) throws {
         let (record, outcome) = (line.payment, line.decision.outcome)
         let isCardPayment = record.id.debtor == network && record.id.instructing != network
-        if let row = try book.row(record.id) {
+        if var row = try book.row(record.id) {
+            // A lost payment has come again. Its card is charged already, so the link responds at once.
+            if outcome == .reserved, row.state == .open, recalled.contains(row.reference) {
+                row.due = now
+                try book.put(row)
+            }
             if row.record.refund == nil { try conclude(row, line.decision) }
         } else if outcome == .reserved, record.authoriser == network {
             try authorise(record, isCardPayment: isCardPayment)
@@ -135,13 +145,30 @@ package struct CardLink {
         case (.open, true) where row.billing != nil: row.state = .booked
         case (.open, true), (.reversing, true), (.reversed, true):
             return try giveUp(row, "the ledger has accepted a payment that the link has declined")
-        // Only an unsafe recovery changes an outcome.
         case (.booked, false): return try giveUp(row, "the ledger has rejected a payment that it had accepted")
         case (.open, false): (row.state, row.due) = (.reversing, now)
         default: return
         }
         (deadlines[row.reference], verdicts[row.reference]) = (nil, nil)
+        recalled.remove(row.reference)
         try book.put(row)
+    }
+
+    /// A payment is open again. If its sender repeats it, the link approves it without a second 0200. If the ledger
+    /// rejects or voids it, the link reverses it.
+    private mutating func lose(_ row: CardRow) throws {
+        var row = row
+        guard row.state != .unresolved, row.state != .reversing, row.state != .reversed else { return }
+        if row.record.refund != nil { return try giveUp(row, "the ledger has lost this refund") }
+        // A reversal would give the refunded part back twice.
+        if row.refunded > 0 { return try giveUp(row, "the ledger has lost this payment, which has refunds") }
+        // Without a billing, an operator has closed the row, and nobody knows whether the card is charged.
+        if row.state == .booked, row.billing == nil { return try giveUp(row, "the ledger has lost this payment") }
+        if row.state == .booked { verdicts[row.reference] = .accepted }
+        (row.state, row.due) = (.open, now)
+        recalled.insert(row.reference)
+        try book.put(row)
+        outputs.append(.log(.lost, ["id": "\(row.record.id)"]))
     }
 
     private mutating func giveUp(_ row: CardRow, _ reason: String) throws {

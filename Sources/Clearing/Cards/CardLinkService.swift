@@ -169,6 +169,10 @@ package final class CardLinkService: Sendable {
                     if batch.mayHaveGaps, saved != nil || cursor[batch.shard] != .zero {
                         try await openGap("shard \(batch.shard) no longer keeps the payments after the cursor")
                     }
+                    let old = cursor.epoch(of: batch.shard)
+                    if batch.cursor.epoch(of: batch.shard) != old {
+                        put(try await losses(of: batch.shard, since: old), cursor: batch.cursor)
+                    }
                     cursor = batch.cursor
                     // Other participants move the cursor too. That is not worth a sync each time.
                     guard !batch.events.isEmpty || cursor != last && savedAt + .seconds(10) < .now else { continue }
@@ -178,14 +182,28 @@ package final class CardLinkService: Sendable {
                 }
             } catch let error as ClientError {
                 note(.clusterFailed, ["error": "\(error)"])
-                // After an unsafe recovery, a shard gives the lost ordinals to new payments.
-                if case .refused(let refusal) = error, refusal.code == .cursorAhead {
-                    try await openGap("a shard has lost payments that the link has seen")
-                    cursor = .start(of: client.topology)
-                }
             }
             try await Task.sleep(for: .seconds(1))
         }
+    }
+
+    /// The link also learns outcomes from queries, which its cursor does not cover. So it asks for all recent rows.
+    private func losses(of shard: ShardID, since old: Epoch) async throws -> [CardLink.Input] {
+        let time = try await client.fork(of: shard, from: old).time.milliseconds
+        // A row is older than its outcome, and has the time of another clock.
+        let since = WallTime(milliseconds: time - min(time, 600_000))
+        let rows = try await disk.run { try $0.file.rows(since: since) }
+            .filter { client.topology.slots.route($0.record.id) == shard }
+        let payments = rows.filter { $0.record.id.debtor == network }
+        var lost: [TransactionID] = []
+        for (row, decision) in zip(payments, try await client.query(payments.map(\.record.id))) {
+            let isChanged = row.state == .booked && decision.status == .decided && decision.outcome != .accepted
+            if isChanged || decision.status == .notFound { lost.append(row.record.id) }
+        }
+        for id in rows.map(\.record.id) where id.debtor != network {
+            if try await client.hasLost(id) { lost.append(id) }
+        }
+        return lost.map { .lost($0) }
     }
 
     /// The gap is on disk before the cursor passes it.

@@ -68,6 +68,7 @@ package enum CardEvent: String, CaseIterable, Sendable {
     case clusterFailed = "card_subscription_failed"
     case unresolved = "card_row_unresolved"
     case gap = "card_events_missing"
+    case lost = "card_payment_lost"
 
     package var definition: (level: Logger.Level, message: String) {
         switch self {
@@ -77,6 +78,8 @@ package enum CardEvent: String, CaseIterable, Sendable {
         case .refused: (.notice, "the card link has refused a message of its issuer")
         case .clusterFailed: (.warning, "the card link's subscription has failed, and starts again")
         case .unresolved: (.error, "a card payment or refund needs an operator")
+        case .lost:
+            (.error, "the ledger has lost a card payment, which stays open until its sender repeats or voids it")
         case .gap: (.error, "the card link has missed events, so the issuer's books may differ from the ledger")
         }
     }

@@ -32,6 +32,9 @@ final class FXProvider: Sendable {
         var day = BusinessDay.none
     }
 
+    /// A participant's feed is in another epoch than its cursor.
+    private struct NewEpoch: Error { let participant: ParticipantID }
+
     private let gateway: Gateway
     private let worker: Worker<ExchangeFile>
     private let rates: RateFile
@@ -76,6 +79,10 @@ final class FXProvider: Sendable {
 
     private func serve() async throws {
         gateway.log.write(.providerStarted)
+        do { try await work() } catch let news as NewEpoch { try await enterEpoch(as: news.participant) }
+    }
+
+    private func work() async throws {
         try await withThrowingDiscardingTaskGroup { group in
             for participant in currencies.keys { group.addTask { try await self.follow(participant) } }
             var (lookedAt, savedAt) = (ContinuousClock.now - .seconds(1), ContinuousClock.now)
@@ -102,8 +109,11 @@ final class FXProvider: Sendable {
     private func follow(_ participant: ParticipantID) async throws {
         guard let client = gateway.members[participant]?.client else { throw CancellationError() }
         let stored = try await worker.run { try $0.cursor(of: participant) }.flatMap(FeedCursor.init)
-        for try await batch in client.events(of: participant, filter: .all, from: stored ?? .start(of: client.topology))
-        {
+        let start = stored ?? .start(of: client.topology)
+        for try await batch in client.events(of: participant, filter: .all, from: start) {
+            guard batch.cursor.epoch(of: batch.shard) == start.epoch(of: batch.shard) else {
+                throw NewEpoch(participant: participant)
+            }
             input.withLock {
                 $0.lines += batch.events
                 $0.cursors[participant] = batch.cursor
@@ -115,6 +125,57 @@ final class FXProvider: Sendable {
             while input.withLock({ $0.lines.count }) > 2_000 { try await Task.sleep(for: .milliseconds(5)) }
         }
         throw CancellationError()
+    }
+
+    /// Forgets what the cluster has lost, and takes all cursors into the new epoch, in one transaction. The provider
+    /// then starts again, and reads the rest from its feeds.
+    private func enterEpoch(as participant: ParticipantID) async throws {
+        func client(_ ids: ParticipantID...) throws -> SuanpanClient {
+            guard let client = ids.lazy.compactMap({ self.gateway.members[$0]?.client }).first else {
+                throw CancellationError()
+            }
+            return client
+        }
+        let (own, now) = (try client(participant), Clocks.wall())
+        let (topology, shards) = (own.topology, own.clearingShards)
+        var cursors = try await worker.run { [currencies] file in
+            try currencies.keys.reduce(into: [ParticipantID: FeedCursor]()) {
+                $0[$1] = try file.cursor(of: $1).flatMap(FeedCursor.init) ?? .start(of: topology)
+            }
+        }
+        // The exchanges are of the newest epoch of any cursor. A participant that is new here has an older one.
+        var (lost, asked) = ([Fork](), [[UInt16]: Fork]())
+        for shard in shards {
+            let newest = cursors.values.map { $0.epoch(of: shard) }.max() ?? .zero
+            let present = try await own.report(of: shard, window: .zero).epoch
+            for (id, cursor) in cursors where cursor.epoch(of: shard) < present {
+                let old = cursor.epoch(of: shard)
+                let key = [shard.rawValue, old.rawValue]
+                if asked[key] == nil { asked[key] = try await own.fork(of: shard, from: old) }
+                cursors[id]?.enter(asked[key]!)
+            }
+            if let fork = asked[[shard.rawValue, newest.rawValue]] { lost.append(fork) }
+        }
+        // An id may be of the day before, and a leg may be decided on the day after its id.
+        let day = topology.calendar.day(at: lost.map(\.time).min() ?? now).before(2)
+        var refunded: [TransactionID] = []
+        for refund in try await worker.run({ try $0.refunds(since: day) }) where !lost.isEmpty {
+            let party = currencies[refund.id.debtor] == nil ? refund.original.debtor : refund.id.debtor
+            if try await client(party, participant).hasLost(refund.id) { refunded.append(refund.original) }
+        }
+        try await worker.run { [cursors, lost, refunded] file in
+            try file.change {
+                let book = ExchangeBook(file, at: now)
+                for leg in refunded { try book.noteLostRefund(of: leg) }
+                for state in Exchange.State.allCases {
+                    try file.scan(state, since: day) {
+                        try book.forget($0, after: lost, in: topology.slots)
+                        return true
+                    }
+                }
+                for (id, cursor) in cursors { try file.save(cursor: cursor.description, of: id) }
+            }
+        }
     }
 
     private func commit(savesCursors: Bool, prunes: Bool) async throws -> [ExchangeBook.Step] {

@@ -144,9 +144,13 @@ extension Gateway {
                     TransactionID(debtor: debtor, instructing: debtor, day: BusinessDay(day), sequence: $0)
                 }
             }
-            let unknown = stored.union(kept).filter { traces[$0] == nil }.map { $0 }
+            let ids = Array(stored.union(kept))
             var decided: [TransactionID] = []
-            for (id, decision) in zip(unknown, try await client.query(unknown)) {
+            for (id, decision) in zip(ids, try await client.query(ids)) {
+                // The inbox may not know yet that the cluster has lost the payment.
+                let isSame = decision.status == .decided && decision.outcome == traces[id]?.decision?.outcome
+                if traces[id] != nil, isSame || decision.status == .expired { continue }
+                traces[id] = nil
                 if decision.status == .decided { decided.append(id) }
                 if stored.contains(id) { traces[id] = Batch.Trace(decision: decision) }
             }

@@ -18,10 +18,14 @@ package struct Event: Sendable, Encodable {
         case agreement
         case deposit, withdrawal
         case rejection
+        /// The cluster has lost an earlier event, in a disaster.
+        case lost
     }
 
-    package let type: Kind
-    package let payment: PaymentView
+    package private(set) var type: Kind
+    /// What the lost event was.
+    private(set) var was: Kind?
+    package private(set) var payment: PaymentView
     /// The same in ISO 20022 messages, by their names.
     var iso20022: [String: String]?
 
@@ -40,6 +44,14 @@ package struct Event: Sendable, Encodable {
         }
         if type == .authorisationRequest, payment.isMessageMissing { return nil }
         self.payment = payment
+    }
+
+    /// The event that takes this one back.
+    package var lost: Event {
+        var event = self
+        (event.type, event.was) = (.lost, type)
+        event.payment = PaymentView(payment.record, nil, message: payment.message, id: payment.id)
+        return event
     }
 }
 
@@ -62,19 +74,21 @@ extension Gateway {
                     parameter: "after", "give a `next` that participant \(participant) has got here, and no `last`")
             }
         }
+        let client = try call.member(participant).client
         let page =
             if let last { try await inbox.page(of: participant, last: last) } else {
-                try await inbox.page(of: participant, after: cursor, wait: wait)
+                try await inbox.page(of: participant, after: cursor, wait: wait, forks: client.fork)
             }
         if page.hasGap {
             var problem = Problem(
                 .expired,
-                "this gateway may lack events after this cursor: continue after `next`, and reconcile your statements")
+                "this gateway may lack events after this cursor, or news of lost ones: continue after `next`, and "
+                    + "reconcile your statements")
             problem.next = "\(page.next)"
             throw problem
         }
-        let events = try await views(of: page.lines).compactMap { Event($0, for: participant) }
-        return EventPage(
-            events: format == "json" ? events : try await withISO20022(events, of: participant), next: "\(page.next)")
+        var events = try await views(of: page.lost + page.lines).compactMap { Event($0, for: participant) }
+        if format != "json" { events = try await withISO20022(events, of: participant, areLost: !page.lost.isEmpty) }
+        return EventPage(events: page.lost.isEmpty ? events : events.map(\.lost), next: "\(page.next)")
     }
 }

@@ -9,13 +9,14 @@ import SuanpanClient
 import Text
 import Wire
 
-/// A participant's payments in a closed window. Their sums equal the closed report.
+/// A participant's payments in a closed window. Their sums equal the closed report, or after a loss those
+/// of several windows together.
 struct CheckedStatement: Sendable {
     /// A statement is built in memory, with about 2 KB for each payment.
     static let mostPayments = 100_000
 
     let window: WindowID
-    /// The report's row, always with a currency.
+    /// Of the payments, always with a currency.
     let sums: SettlementRow
     /// In the order of their times.
     let views: [PaymentView]
@@ -45,7 +46,7 @@ extension Gateway {
     func withStatement<Reply>(
         of participant: ParticipantID, window: WindowID, _ body: (CheckedStatement) async throws -> Reply
     ) async throws -> Reply {
-        let sums = try await closedSums(of: participant, window: window)
+        var sums = try await closedSums(of: participant, window: window)
         let count = Int(clamping: sums.debitCount + sums.creditCount)
         guard count <= CheckedStatement.mostPayments else {
             throw Problem(
@@ -59,7 +60,10 @@ extension Gateway {
             throw Problem(.unavailable, "the gateway is busy with other statements: send the same request again")
         }
         var views: [PaymentView] = []
-        var lines = try await lines(thatGive: sums, in: window)[...]
+        let booked = try await lines(thatGive: sums, in: window)
+        var lines = booked.lines[...]
+        (sums.debits, sums.debitCount) = (booked.sums.debits, booked.sums.debitCount)
+        (sums.credits, sums.creditCount) = (booked.sums.credits, booked.sums.creditCount)
         while !lines.isEmpty {
             views += try await self.views(of: Array(lines.prefix(500)))
             lines = lines.dropFirst(500)
@@ -88,26 +92,63 @@ extension Gateway {
         return sums
     }
 
+    /// The participant's debits and credits in a window, as far as the inbox has them.
+    private func booked(_ participant: ParticipantID, in window: WindowID) async throws -> (
+        lines: [FeedLine], collector: StatementCollector
+    ) {
+        var (collector, lines) = (StatementCollector(participant: participant, window: window), [FeedLine]())
+        var page: [FeedLine] = []
+        repeat {
+            page = try await inbox.lines(of: participant, in: window, after: page.last)
+            let booked = page.filter {
+                let type = Event(PaymentView($0.payment, $0.decision, message: nil), for: participant)?.type
+                return type == .debit || type == .credit
+            }
+            collector.receive(booked)
+            lines += booked
+        } while !page.isEmpty
+        // The sort is stable, so the payments of one log entry keep their order.
+        return (lines.sorted { $0.decision.ledgerTime < $1.decision.ledgerTime }, collector)
+    }
+
+    /// After a loss, one report may have a lost credit, and another one its correction. Returns whether the windows
+    /// around this one make up for what its report has more than its payments.
+    private func isCorrected(_ excess: Int128, of participant: ParticipantID, in window: WindowID) async throws -> Bool
+    {
+        let statuses = try await members[participant]?.client.windowStatuses() ?? []
+        let (own, last) = (Int(window.rawValue), Int(statuses.compactMap(\.reply?.epochWindow).max()?.rawValue ?? 0))
+        guard own <= last else { return false }
+        // The running sums of the windows before it, and of those after it.
+        var sides: [[Int128]] = [[excess], [0]]
+        func addsUp() -> Bool { sides[0].contains { sides[1].contains(-$0) } }
+        for distance in 1..<Limits.windowsAfterLoss {
+            for (side, other) in [own - distance, own + distance].enumerated() where (1...last).contains(other) {
+                if addsUp() { return true }
+                let other = WindowID(UInt32(other))
+                do {
+                    let report = try await closedSums(of: participant, window: other)
+                    let paid = try await booked(participant, in: other).collector.sums
+                    sides[side].append(sides[side].last! + report.net - paid.net)
+                } catch let problem as Problem where problem.code == .expired {}
+            }
+        }
+        return addsUp()
+    }
+
     /// Waits some seconds for the inbox.
-    private func lines(thatGive sums: SettlementRow, in window: WindowID) async throws -> [FeedLine] {
+    private func lines(thatGive sums: SettlementRow, in window: WindowID) async throws -> (
+        lines: [FeedLine], sums: SettlementRow
+    ) {
         let (participant, start) = (sums.participant, ContinuousClock.now)
         while .now < start + .seconds(5) {
             let feed = feeds.withLock { $0.first { $0.participants.contains(participant) } }
             // The feed may come from a follower, which is less than 400 ms behind the leader that has reported.
             let hasAll = feed?.currentAt ?? start > start + .milliseconds(500)
-            var (collector, lines) = (StatementCollector(participant: participant, window: window), [FeedLine]())
-            var page: [FeedLine] = []
-            repeat {
-                page = try await inbox.lines(of: participant, in: window, after: page.last)
-                let booked = page.filter {
-                    let type = Event(PaymentView($0.payment, $0.decision, message: nil), for: participant)?.type
-                    return type == .debit || type == .credit
-                }
-                collector.receive(booked)
-                lines += booked
-            } while !page.isEmpty
-            // The sort is stable, so the payments of one log entry keep their order.
-            if collector.isComplete(sums) { return lines.sorted { $0.decision.ledgerTime < $1.decision.ledgerTime } }
+            let (lines, collector) = try await booked(participant, in: window)
+            if collector.isComplete(sums) { return (lines, sums) }
+            if hasAll, try await isCorrected(sums.net - collector.sums.net, of: participant, in: window) {
+                return (lines, collector.sums)
+            }
             if hasAll, try await inbox.coverage(of: [participant]).hasGaps {
                 throw Problem(.expired, "this gateway no longer has all payments of window \(window)")
             }

@@ -14,9 +14,13 @@ final class MemberFeed: Sendable {
     /// What the subscription to authorisation requests knows of a shard. It has no backlog, so it sees the log's end.
     private struct Head {
         let first: Ordinal
+        let epoch: Epoch
         var next: Ordinal
         var heardAt: ContinuousClock.Instant
     }
+
+    /// The inbox has entered a shard's new epoch, so its subscriptions begin again.
+    private struct NewEpoch: Error {}
 
     private struct State {
         var heads: [ShardID: Head] = [:]
@@ -70,7 +74,10 @@ final class MemberFeed: Sendable {
         for try await batch in client.events(filter: .authorisations) {
             let next = batch.cursor[batch.shard]
             state.withLock {
-                $0.heads[batch.shard] = Head(first: $0.heads[batch.shard]?.first ?? next, next: next, heardAt: .now)
+                // After a loss the cursor goes back.
+                let first = min($0.heads[batch.shard]?.first ?? next, next)
+                $0.heads[batch.shard] = Head(
+                    first: first, epoch: batch.cursor.epoch(of: batch.shard), next: next, heardAt: .now)
             }
             respond(to: batch.events)
         }
@@ -89,27 +96,32 @@ final class MemberFeed: Sendable {
     // MARK: - The inbox
 
     private func fillInbox() async throws {
-        let start = try await gateway.inbox.coverage(of: participants)
-        state.withLock { $0.front = start.newest }
-        do {
-            try await withThrowingDiscardingTaskGroup { group in
-                group.addTask { try await self.copy(for: self.participants, isFront: true, start) }
-                if !start.behind.isEmpty {
-                    group.addTask { try await self.copy(for: start.behind, isFront: false, start) }
+        while true {
+            let start = try await gateway.inbox.coverage(of: participants)
+            state.withLock { $0.front = start.newest }
+            do {
+                try await withThrowingDiscardingTaskGroup { group in
+                    group.addTask { try await self.copy(for: self.participants, isFront: true, start) }
+                    if !start.behind.isEmpty {
+                        group.addTask { try await self.copy(for: start.behind, isFront: false, start) }
+                    }
+                    group.addTask { try await self.watchLag() }
                 }
-                group.addTask { try await self.watchLag() }
-            }
-        } catch ClientError.refused(let refusal) where refusal.code == .cursorAhead {
-            // After an unsafe recovery the shard gives the lost ordinals to new payments, which the cursor would skip.
-            await gateway.inbox.discard(because: "the inbox has payments that a shard has lost")
-            throw ClientError.refused(refusal)
+            } catch is NewEpoch {}
         }
     }
 
     private func copy(for members: Set<ParticipantID>, isFront: Bool, _ start: Inbox.Coverage) async throws {
         var cursor = FeedCursor.start(of: client.topology)
-        for (shard, next) in zip(client.clearingShards, isFront ? start.newest : start.oldest) { cursor[shard] = next }
+        for (at, shard) in client.clearingShards.enumerated() {
+            cursor.set(shard, to: isFront ? start.newest[at] : start.oldest[at], in: start.epochs[at])
+        }
         for try await batch in client.events(filter: .all, from: cursor) {
+            let epoch = batch.cursor.epoch(of: batch.shard)
+            guard epoch == cursor.epoch(of: batch.shard) else {
+                try await gateway.inbox.enter(epoch, of: batch.shard, for: participants, forks: client.fork)
+                throw NewEpoch()
+            }
             let ordinals = cursor[batch.shard]..<batch.cursor[batch.shard]
             cursor = batch.cursor
             let watchedFrom = state.withLock { state in
@@ -121,7 +133,7 @@ final class MemberFeed: Sendable {
             try await gateway.inbox.add(
                 Inbox.Batch(
                     for: members, shard: batch.shard, ordinals: ordinals, lines: batch.events,
-                    mayHaveGaps: batch.mayHaveGaps), generation: start.generation)
+                    mayHaveGaps: batch.mayHaveGaps, epoch: epoch), generation: start.generation)
             if isFront { continue }
             let reached = try await gateway.inbox.coverage(of: members).oldest
             if zip(reached, state.withLock { $0.front }).allSatisfy(>=) { return }
@@ -133,11 +145,13 @@ final class MemberFeed: Sendable {
     private func watchLag() async throws {
         var goal: [Head] = []
         while true {
-            if goal.count < client.topology.shardCount {
+            if goal.isEmpty {
                 goal = state.withLock { state in client.clearingShards.compactMap { state.heads[$0] } }
             }
-            let reached = try await gateway.inbox.coverage(of: participants).oldest
-            if goal.count == reached.count, zip(reached, goal.map(\.next)).allSatisfy(>=) {
+            let reached = try await gateway.inbox.coverage(of: participants)
+            if goal.map(\.epoch) != reached.epochs {
+                goal = []
+            } else if zip(reached.oldest, goal.map(\.next)).allSatisfy(>=) {
                 state.withLock { ($0.currentAt, $0.errors["inbox"]) = (goal.map(\.heardAt).min() ?? .now, nil) }
                 goal = []
             }
@@ -153,7 +167,8 @@ final class MemberFeed: Sendable {
             for window in (min(kept, closed)..<closed).suffix(Limits.keptReports).map({ WindowID($0 + 1) }) {
                 let report = try await client.report(of: shard, window: window)
                 if report.result != .found { continue }
-                try await gateway.inbox.keep(members.map(report.row), of: window, on: gateway.today)
+                let rows = members.map(report.row)
+                guard try await gateway.inbox.keep(rows, of: window, in: report.epoch, on: gateway.today) else { break }
             }
         }
     }

@@ -134,6 +134,17 @@ package final class ExchangeFile: ExchangeStore {
         ).isEmpty
     }
 
+    /// The refunds of this business day and later ones, each with the payment that it gives back.
+    package func refunds(since day: BusinessDay) throws -> [(id: TransactionID, original: TransactionID)] {
+        try database.run("SELECT id, original FROM refunds WHERE day >= $1", Value(day.rawValue)).map { row in
+            guard row.allSatisfy({ $0.bytes.count == MemoryLayout<TransactionID>.size }) else {
+                throw StoreError("\(path) is damaged")
+            }
+            let ids = row.map { $0.bytes.withUnsafeBytes { $0.loadUnaligned(as: TransactionID.self) } }
+            return (ids[0], ids[1])
+        }
+    }
+
     /// Deletes some finished exchanges that nobody can refund any more. What needs attention stays for ever.
     ///
     /// - Parameter day: a business day that the cluster has opened.
@@ -179,15 +190,16 @@ package final class ExchangeFile: ExchangeStore {
     }
 
     /// Calls `body` with the exchanges of a state, oldest first, until it returns `false`.
-    package func scan(_ state: Exchange.State, _ body: (Exchange) -> Bool) throws {
-        var last = [Value(0), Value(0)]
+    package func scan(_ state: Exchange.State, since day: BusinessDay = .none, _ body: (Exchange) throws -> Bool) throws
+    {
+        var last = [Value(day.rawValue), Value(0)]
         while true {
             let rows = try database.run(
                 """
                 SELECT day, rowid, body FROM exchanges WHERE state = $1 AND (day, rowid) > ($2, $3)
                 ORDER BY day, rowid LIMIT 1000
                 """, Value(state.rawValue), last[0], last[1])
-            guard try rows.allSatisfy({ body(try $0[2].bytes.withUnsafeBytes(Exchange.init(bytes:))) }),
+            guard try rows.allSatisfy({ try body($0[2].bytes.withUnsafeBytes(Exchange.init(bytes:))) }),
                 rows.count == 1_000
             else { return }
             last = rows[999]

@@ -1,4 +1,5 @@
 import ClearingModel
+import Client
 import Synchronization
 import Wire
 
@@ -6,10 +7,14 @@ import Wire
 ///
 /// It is a cache of the cluster's feeds. A file that is damaged, or belongs to another cluster, moves to `PATH.old`.
 package final class Inbox: Sendable {
+    /// Asks the cluster where a shard has parted from an older epoch.
+    package typealias Forks = @Sendable (ShardID, Epoch) async throws -> Fork
+
     /// What a subscription has brought from one shard: all lines of its participants in `since..<until`.
     package struct Batch: Sendable {
         let participants: Set<ParticipantID>
         let shard: ShardID
+        let epoch: Epoch
         let since: Ordinal
         let until: Ordinal
         let lines: [FeedLine]
@@ -17,19 +22,24 @@ package final class Inbox: Sendable {
 
         package init(
             for participants: Set<ParticipantID>, shard: ShardID, ordinals: Range<Ordinal>, lines: [FeedLine],
-            mayHaveGaps: Bool
+            mayHaveGaps: Bool, epoch: Epoch = .zero
         ) {
             (self.participants, self.shard, self.lines, self.mayHaveGaps) = (participants, shard, lines, mayHaveGaps)
-            (since, until) = (ordinals.lowerBound, ordinals.upperBound)
+            (self.epoch, since, until) = (epoch, ordinals.lowerBound, ordinals.upperBound)
         }
     }
 
     package struct Page: Sendable {
         /// Each shard's are in the order of its log. Shards are merged by time.
-        package let lines: [FeedLine]
+        package var lines: [FeedLine] = []
+        /// Events before the cursor that their shard has lost, each shard's newest first. Then there are no lines.
+        package var lost: [FeedLine] = []
         package let next: EventCursor
-        /// Events after the cursor may be lost. Then there are no lines, and `next` continues with what is kept.
-        package let hasGap: Bool
+        /// Events after the cursor may be missing, or the inbox cannot name the lost ones before it. Then there are no
+        /// lines, and `next` continues with what is kept.
+        package var hasGap = false
+        /// Without it, the file cannot say what follows the cursor.
+        var needsFork: (shard: ShardID, old: Epoch)?
     }
 
     /// Where the subscriptions for some participants must begin, with an ordinal for each shard.
@@ -37,6 +47,8 @@ package final class Inbox: Sendable {
         /// Of the participant that is furthest behind, and furthest ahead.
         package let oldest: [Ordinal]
         package let newest: [Ordinal]
+        /// The oldest of any participant. The ordinals count only once all have entered the shard's epoch.
+        package let epochs: [Epoch]
         /// Those that are behind `newest`.
         package let behind: Set<ParticipantID>
         package let hasGaps: Bool
@@ -76,6 +88,7 @@ package final class Inbox: Sendable {
             let newest = shards.map { $0.max() ?? .zero }
             return Coverage(
                 oldest: shards.map { $0.min() ?? .zero }, newest: newest,
+                epochs: shards.indices.map { at in all.map { $0[at].epoch }.min() ?? .zero },
                 behind: Set(zip(participants, all).filter { $1.map { Ordinal($0.next) } != newest }.map(\.0)),
                 hasGaps: all.joined().contains { $0.gap > 0 }, generation: shared.withLock { $0.generation })
         }
@@ -100,9 +113,27 @@ package final class Inbox: Sendable {
             defer { (shared.waiting, shared.waitingLines) = ([], 0) }
             return shared.waiting
         }
-        guard let concerned = try? use(holder, { try $0.add(batches) }) else { return }
+        if let concerned = try? use(holder, { try $0.add(batches) }) { wake(concerned) }
+    }
+
+    private func wake(_ concerned: Set<ParticipantID>) {
         for poll in shared.withLock({ shared in concerned.compactMap { shared.polls[$0]?.values } }).joined() {
             poll.yield()
+        }
+    }
+
+    /// Takes participants into a shard's new epoch, and puts aside the events that the shard has lost. Subscribe again
+    /// from the `coverage` afterwards.
+    package func enter(_ epoch: Epoch, of shard: ShardID, for participants: Set<ParticipantID>, forks: Forks)
+        async throws
+    {
+        let byEpoch = try await run { file in
+            Dictionary(grouping: participants) { file.progress(of: $0)[Int(shard.rawValue) - 1].epoch }
+        }
+        for (old, members) in byEpoch where old < epoch {
+            let fork = try await forks(shard, old)
+            for member in members { try await run { try $0.enter(fork, from: old, for: member) } }
+            wake(Set(members))
         }
     }
 
@@ -113,18 +144,14 @@ package final class Inbox: Sendable {
         }
     }
 
-    /// Starts again with an empty file.
-    package func discard(because reason: String) async {
-        try? await run { _ in throw StoreError(reason, isDamage: true) }
-    }
-
     // MARK: - Reading
 
     /// Returns the next events. If there are none, it waits for some until the time is over or the task is cancelled.
     ///
     /// - Parameter cursor: `nil` = from the oldest event that is kept.
     package func page(
-        of participant: ParticipantID, after cursor: EventCursor?, limit: Int = 1_000, wait: Duration = .zero
+        of participant: ParticipantID, after cursor: EventCursor?, limit: Int = 1_000, wait: Duration = .zero,
+        forks: Forks
     ) async throws -> Page {
         // The poll is registered before the first read, so no event falls between them.
         let (news, poll) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
@@ -144,7 +171,12 @@ package final class Inbox: Sendable {
         var (wakeUps, mayWait) = (news.makeAsyncIterator(), wait > .zero)
         while true {
             let page = try await run { try $0.page(of: participant, after: cursor, limit: limit) }
-            guard mayWait, page.lines.isEmpty, !page.hasGap else { return page }
+            if let (shard, old) = page.needsFork {
+                let fork = try await forks(shard, old)
+                try await run { $0.forks[shard, default: [:]][old] = fork }
+                continue
+            }
+            guard mayWait, page.lines.isEmpty, page.lost.isEmpty, !page.hasGap else { return page }
             mayWait = await wakeUps.next() != nil
         }
     }
@@ -184,8 +216,17 @@ package final class Inbox: Sendable {
     // MARK: - Reports
 
     /// Keeps rows of a closed report. Shards keep only 128 reports, which may be less than a day.
-    package func keep(_ rows: [SettlementRow], of window: WindowID, on day: BusinessDay) async throws {
-        try await run { file in
+    ///
+    /// - Returns: `false` if the participants are in another epoch of their shard. Then nothing is kept.
+    @discardableResult
+    package func keep(_ rows: [SettlementRow], of window: WindowID, in epoch: Epoch = .zero, on day: BusinessDay)
+        async throws -> Bool
+    {
+        try await run { [topology] file in
+            for row in rows {
+                let home = topology.slots.home(of: row.participant)
+                if file.progress(of: row.participant)[Int(home.rawValue) - 1].epoch != epoch { return false }
+            }
             try file.database.transaction {
                 for row in rows {
                     var writer = WireWriter()
@@ -195,6 +236,7 @@ package final class Inbox: Sendable {
                         Value(window.rawValue), Value(day.rawValue), .bytes(writer.bytes))
                 }
             }
+            return true
         }
     }
 

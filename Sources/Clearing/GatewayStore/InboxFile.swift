@@ -1,4 +1,5 @@
 import ClearingModel
+import Client
 import Wire
 
 /// The open file of an inbox. After an error it is opened anew, because `progress` may be ahead of the file.
@@ -9,6 +10,8 @@ final class InboxFile {
         var next: UInt64 = 0
         /// Events below this ordinal may be missing.
         var gap: UInt64 = 0
+        /// That of both ordinals. The file has it in `next`.
+        var epoch = Epoch.zero
     }
 
     /// An event's ordinal is unknown, but lies in `since..<until`, the range of its batch.
@@ -24,6 +27,11 @@ final class InboxFile {
         """,
         "CREATE INDEX IF NOT EXISTS sequences ON events (participant, sequence)",
         "CREATE INDEX IF NOT EXISTS windows ON events (participant, window)",
+        // Events that a shard has lost. Each names the event before it, so a caller can walk back along what it got.
+        """
+        CREATE TABLE IF NOT EXISTS lost (participant, shard, position, time, day, line, last_position, last_time,
+            PRIMARY KEY (participant, shard, position, time)) WITHOUT ROWID
+        """,
         "CREATE TABLE IF NOT EXISTS progress (participant, shard, next, gap, PRIMARY KEY (participant, shard))",
         """
         CREATE TABLE IF NOT EXISTS reports (participant, window, day, row,
@@ -36,6 +44,8 @@ final class InboxFile {
     /// For each shard, from shard 1.
     private var progress: [[ParticipantID: Progress]]
     private var savedAt = ContinuousClock.now
+    /// By the older epoch, as far as somebody has needed them.
+    var forks: [ShardID: [Epoch: Fork]] = [:]
 
     init(path: String, topology: ClusterTopology) throws {
         database = try SQLite(path: path, setUp: Self.setUp)
@@ -49,7 +59,8 @@ final class InboxFile {
         for row in try database.run("SELECT participant, shard, next, gap FROM progress") {
             guard progress.indices.contains(Int(row[1].integer) - 1) else { throw Self.damage }
             let participant = ParticipantID(UInt32(clamping: row[0].integer))
-            progress[Int(row[1].integer) - 1][participant] = Progress(next: row[2].integer, gap: row[3].integer)
+            let (epoch, next) = Epoch.split(row[2].integer)
+            progress[Int(row[1].integer) - 1][participant] = Progress(next: next, gap: row[3].integer, epoch: epoch)
         }
     }
 
@@ -65,7 +76,10 @@ final class InboxFile {
         try database.transaction {
             for batch in batches {
                 let (at, since, until) = (Int(batch.shard.rawValue) - 1, batch.since.rawValue, batch.until.rawValue)
-                let continued = batch.participants.filter { (since..<until).contains(progress[at][$0]?.next ?? 0) }
+                let continued = batch.participants.filter {
+                    let known = progress[at][$0] ?? Progress()
+                    return known.epoch == batch.epoch && (since..<until).contains(known.next)
+                }
                 for line in batch.lines {
                     for participant in line.recipients where continued.contains(participant) {
                         try database.run(
@@ -95,18 +109,108 @@ final class InboxFile {
         let progress = progress[at][participant] ?? Progress()
         try database.run(
             "INSERT INTO progress VALUES ($1, $2, $3, $4) ON CONFLICT DO UPDATE SET next = $3, gap = $4",
-            Value(participant.rawValue), Value(at + 1), Value(progress.next), Value(progress.gap))
+            Value(participant.rawValue), Value(at + 1), Value(progress.epoch.joined(with: progress.next)),
+            Value(progress.gap))
     }
+
+    // MARK: - Losses
+
+    /// Takes a participant from an older epoch into that of the fork. Its events beyond the fork are lost.
+    func enter(_ fork: Fork, from old: Epoch, for participant: ParticipantID) throws {
+        let (at, who) = (Int(fork.shard.rawValue) - 1, Value(participant.rawValue))
+        let known = progress[at][participant] ?? Progress()
+        guard known.epoch == old else { return }
+        try database.transaction {
+            while true {
+                let newest = try events(of: participant, at, after: 0, limit: 101, order: "DESC").map(\.line)
+                let lost = newest.prefix(100).prefix { $0.decision.ledgerTime > fork.time }
+                guard let oldest = lost.last else { break }
+                for (index, line) in lost.enumerated() {
+                    var last = EventCursor.Mark()
+                    last.move(to: newest.dropFirst(index + 1).first)
+                    let time = line.decision.ledgerTime
+                    try database.run(
+                        "INSERT OR REPLACE INTO lost VALUES ($1, $2, $3, $4, $5, $6, $7, $8)", who, Value(at + 1),
+                        Value(line.position), Value(time.rawValue), Value(topology.calendar.day(at: time).rawValue),
+                        .bytes(withUnsafeBytes(of: line) { Array($0) }), Value(last.position), Value(last.time))
+                }
+                try database.run(
+                    "DELETE FROM events WHERE participant = $1 AND shard = $2 AND position >= $3", who, Value(at + 1),
+                    Value(oldest.position))
+            }
+            // The shard may close its last windows again, with other sums. It still has those that stay.
+            if topology.slots.home(of: participant) == fork.shard {
+                try database.run(
+                    """
+                    DELETE FROM reports WHERE participant = $1
+                    AND window > (SELECT max(window) FROM reports WHERE participant = $1) - $2
+                    """, who, Value(Limits.windowsAfterLoss))
+            }
+            let end = fork.next.rawValue
+            progress[at][participant] = Progress(
+                next: min(known.next, end), gap: min(known.gap, end), epoch: fork.epoch)
+            try save(participant, at)
+        }
+    }
+
+    /// Takes a cursor into the epochs of this file. Returns the page that its caller must get first, if there is one.
+    private func rewind(_ cursor: inout EventCursor, limit: Int) throws -> Inbox.Page? {
+        let participant = cursor.participant
+        var lost: [FeedLine] = []
+        for (at, known) in progress(of: participant).enumerated() where cursor.marks[at].epoch < known.epoch {
+            let (shard, old) = (ShardID(UInt16(at + 1)), cursor.marks[at].epoch)
+            guard let fork = forks[shard]?[old], fork.epoch >= known.epoch else {
+                return Inbox.Page(next: cursor, needsFork: (shard, old))
+            }
+            // There was one more recovery, which the file has yet to follow.
+            if fork.epoch > known.epoch { continue }
+            while lost.count < limit, cursor.marks[at].time > fork.time.rawValue,
+                let row = try database.run(
+                    """
+                    SELECT line, last_position, last_time FROM lost
+                    WHERE participant = $1 AND shard = $2 AND position = $3 AND time = $4
+                    """, Value(participant.rawValue), Value(at + 1), Value(cursor.marks[at].position),
+                    Value(cursor.marks[at].time)
+                ).first
+            {
+                lost.append(try Self.line(row[0]))
+                (cursor.marks[at].position, cursor.marks[at].time) = (row[1].integer, row[2].integer)
+            }
+            let hasGap = cursor.marks[at].time > fork.time.rawValue
+            if hasGap, !lost.isEmpty { break }
+            cursor.marks[at].ordinal = min(cursor.marks[at].ordinal, fork.next.rawValue)
+            cursor.marks[at].epoch = fork.epoch
+            guard hasGap else { continue }
+            // The caller has lost events from another gateway. The last one that stays is in the batch with the fork.
+            let kept = try database.run(
+                """
+                SELECT line FROM events WHERE participant = $1 AND shard = $2 AND since < $3
+                ORDER BY position DESC LIMIT $4
+                """, Value(participant.rawValue), Value(at + 1), Value(fork.next.rawValue),
+                Value(FeedFrame.maximumLines + 1)
+            ).map { try Self.line($0[0]) }
+            cursor.marks[at].move(to: kept.first { $0.decision.ledgerTime <= fork.time })
+            return Inbox.Page(next: cursor, hasGap: true)
+        }
+        return lost.isEmpty ? nil : Inbox.Page(lost: lost, next: cursor)
+    }
+
+    // MARK: - Reading
 
     func page(of participant: ParticipantID, after cursor: EventCursor?, limit: Int) throws -> Inbox.Page {
         let progress = progress(of: participant)
         var next = cursor ?? EventCursor(of: participant, in: topology)
-        let isBeforeGap = zip(next.marks, progress).contains { $0.ordinal < $1.gap }
-        for at in progress.indices { next.marks[at].ordinal = max(next.marks[at].ordinal, progress[at].gap) }
-        if cursor != nil, isBeforeGap { return Inbox.Page(lines: [], next: next, hasGap: true) }
+        if cursor == nil { for at in progress.indices { next.marks[at].epoch = progress[at].epoch } }
+        if let page = try rewind(&next, limit: limit) { return page }
+        // In the others, this file is behind the caller's epoch.
+        let current = progress.indices.filter { next.marks[$0].epoch == progress[$0].epoch }
+        let isBeforeGap = current.contains { next.marks[$0].ordinal < progress[$0].gap }
+        for at in current { next.marks[at].ordinal = max(next.marks[at].ordinal, progress[at].gap) }
+        if cursor != nil, isBeforeGap { return Inbox.Page(next: next, hasGap: true) }
         // One row more than the limit shows that the shard has more.
         var shards = try progress.indices.map { at in
-            try events(of: participant, at, after: next.marks[at].position, limit: limit + 1)[...]
+            try events(
+                of: participant, at, after: next.marks[at].position, limit: current.contains(at) ? limit + 1 : 0)[...]
         }
         var lines: [FeedLine] = []
         func time(_ at: Int) -> WallTime { shards[at].first?.line.decision.ledgerTime ?? WallTime(.max) }
@@ -114,23 +218,24 @@ final class InboxFile {
             let event = shards[at].popFirst()
         {
             lines.append(event.line)
-            next.marks[at].position = event.line.position
+            next.marks[at].move(to: event.line)
         }
-        for at in shards.indices {
+        for at in current {
             next.marks[at].ordinal = max(next.marks[at].ordinal, shards[at].first?.since ?? progress[at].next)
         }
-        return Inbox.Page(lines: lines, next: next, hasGap: false)
+        return Inbox.Page(lines: lines, next: next)
     }
 
     func page(of participant: ParticipantID, last count: Int) throws -> Inbox.Page {
         var (next, lines) = (EventCursor(of: participant, in: topology), [FeedLine]())
         for (at, progress) in progress(of: participant).enumerated() {
             let newest = try events(of: participant, at, after: 0, limit: max(count, 1), order: "DESC").map(\.line)
-            next.marks[at] = .init(position: newest.first?.position ?? 0, ordinal: max(progress.next, progress.gap))
+            next.marks[at] = .init(ordinal: max(progress.next, progress.gap), epoch: progress.epoch)
+            next.marks[at].move(to: newest.first)
             lines += newest
         }
         lines.sort { ($0.decision.ledgerTime, $0.position) < ($1.decision.ledgerTime, $1.position) }
-        return Inbox.Page(lines: lines.suffix(count), next: next, hasGap: false)
+        return Inbox.Page(lines: lines.suffix(count), next: next)
     }
 
     private func events(
@@ -160,8 +265,8 @@ final class InboxFile {
             guard try events(of: participant, at, after: 0, limit: 1).contains(where: { isOld($0.line) }),
                 let last = try events(of: participant, at, after: 0, limit: 1_000).last(where: { isOld($0.line) })
             else { continue }
-            let known = progress[at][participant] ?? Progress()
-            progress[at][participant] = Progress(next: known.next, gap: max(known.gap, last.until))
+            let gap = max(progress[at][participant]?.gap ?? 0, last.until)
+            progress[at][participant, default: Progress()].gap = gap
             try database.transaction {
                 try database.run(
                     "DELETE FROM events WHERE participant = $1 AND shard = $2 AND position <= $3", who, Value(at + 1),
@@ -170,7 +275,9 @@ final class InboxFile {
             }
             return true
         }
-        try database.run("DELETE FROM reports WHERE participant = $1 AND day < $2", who, Value(day.rawValue))
+        for table in ["reports", "lost"] {
+            try database.run("DELETE FROM \(table) WHERE participant = $1 AND day < $2", who, Value(day.rawValue))
+        }
         return false
     }
 }

@@ -126,9 +126,14 @@ package struct ReportedPayment: Sendable {
     }
 
     /// The camt.054 that tells a party of its booking.
-    package func notification(to party: ParticipantID, _ agents: AgentDirectory) -> OutboundMessage {
-        let id = (party == record.creditor ? "C-" : "D-") + record.id.clearingReference
-        let fields: [XMLElement?] = [.text("Id", id), Self.account(of: party, currency), entry(of: party, agents)]
+    ///
+    /// - Parameter isReversal: it takes the booking back, because the cluster has lost the payment.
+    package func notification(to party: ParticipantID, _ agents: AgentDirectory, isReversal: Bool = false)
+        -> OutboundMessage
+    {
+        let id = (isReversal ? "L" : "") + (party == record.creditor ? "C-" : "D-") + record.id.clearingReference
+        let entry = entry(of: party, agents, isReversal: isReversal)
+        let fields: [XMLElement?] = [.text("Id", id), Self.account(of: party, currency), entry]
         return OutboundMessage(.notification, id: id, time: time, group: [], [XMLElement("Ntfctn", fields)])
     }
 
@@ -138,10 +143,10 @@ package struct ReportedPayment: Sendable {
     }
 
     /// The booking in a statement or a notification.
-    func entry(of party: ParticipantID, _ agents: AgentDirectory) -> XMLElement {
+    func entry(of party: ParticipantID, _ agents: AgentDirectory, isReversal: Bool = false) -> XMLElement {
         let isCredit = party == record.creditor
         let amount: [XMLElement?] = [
-            .amount("Amt", record.amount, currency), XMLElement("CdtDbtInd", isCredit ? "CRDT" : "DBIT"),
+            .amount("Amt", record.amount, currency), XMLElement("CdtDbtInd", isCredit != isReversal ? "CRDT" : "DBIT"),
         ]
         // Here the schema has the UETR before the TxId. A refund is booked under the references of its original.
         var references = (originalIdentification ?? identification).elements()
@@ -163,7 +168,7 @@ package struct ReportedPayment: Sendable {
             XMLElement("BkTxCd/Domn", [XMLElement("Cd", "PMNT"), XMLElement("Fmly", family)]),
             XMLElement("NtryDtls/TxDtls", details),
         ]
-        return XMLElement("Ntry", amount + booking)
+        return XMLElement("Ntry", amount + [isReversal ? XMLElement("RvslInd", "true") : nil] + booking)
     }
 }
 

@@ -2,7 +2,7 @@ import ClearingModel
 import Settlement
 import Text
 
-extension Settlement {
+extension SettlementFile {
     /// The net positions as ISO 20022 messages (pacs.009, credit transfers between banks), each behind its header:
     /// one for each currency in which money moves. The same settlement, booking and profiles give the same bytes.
     ///

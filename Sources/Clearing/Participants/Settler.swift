@@ -1,4 +1,5 @@
 import ClearingModel
+import Client
 import ISO20022
 import LocalCluster
 import Settlement
@@ -17,6 +18,10 @@ package struct Settler: Sendable {
     /// Gets messages for people.
     package var note: @Sendable (String) -> Void = { _ in }
 
+    /// Gets the difference after a loss, once, and says whether to book it. If not, settlement stops there, until
+    /// another settler has booked it.
+    package var confirms: @Sendable (CentralBank.Difference) async -> Bool = { _ in false }
+
     package init(_ workspace: Workspace) { self.workspace = workspace }
 
     /// Settles every window that is cut off, and returns the open one.
@@ -31,21 +36,29 @@ package struct Settler: Sendable {
         defer { client.close() }
         var agent = SettlementAgent(cluster: client.topology.cluster, shards: client.topology.shardCount)
         var deadline = ContinuousClock.now + timeout
-        // The last window for which a note says that the central bank has not replied.
-        var unanswered: WindowID?
+        var (hasComparedBooks, shown) = (false, CentralBank.Difference?.none)
+        var lastNote = ""
+        func noteOnce(_ text: String) {
+            if text != lastNote { note(text) }
+            lastNote = text
+        }
         while true {
             try Task.checkCancellation()
             do {
                 switch try await step(&agent, as: id, client, reader) {
                 case .advanced: break
                 case .idle(let open):
+                    if !hasComparedBooks { try await compareBooks(reader) }
                     guard follows else { return open }
-                    deadline = .now + timeout
+                    (deadline, hasComparedBooks, lastNote) = (.now + timeout, true, "")
                     try await Task.sleep(for: .milliseconds(100))
                 case .waiting(let window, let obstacle):
-                    if obstacle == .centralBank, unanswered != window {
-                        note("window \(window): the central bank has not replied; retrying until it does")
-                        unanswered = window
+                    var pause = 50
+                    if obstacle == .centralBank {
+                        noteOnce("window \(window): the central bank has not replied; retrying until it does")
+                        pause = 200
+                    } else if case .transfer = obstacle {
+                        pause = 1_000
                     }
                     if deadline <= .now {
                         let error = await failure(of: window, obstacle, reader)
@@ -53,12 +66,21 @@ package struct Settler: Sendable {
                         if obstacle != .centralBank { note("\(error)") }
                         deadline = .now + max(timeout, .seconds(1))
                     }
-                    try await Task.sleep(for: .milliseconds(obstacle == .centralBank ? 200 : 50))
+                    try await Task.sleep(for: .milliseconds(pause))
+                case .unconfirmed(let difference):
+                    if difference != shown, await confirms(difference) {
+                        agent.confirmed = difference.digestText
+                    } else {
+                        guard follows else { throw LaunchError.failed(request(toConfirm: difference)) }
+                        noteOnce(request(toConfirm: difference) + "\nthis command then goes on by itself")
+                        try await Task.sleep(for: .milliseconds(500))
+                    }
+                    (shown, deadline) = (difference, .now + timeout)
                 case .defaulted(let position):
+                    let due = position.due > 0 ? "\(Money(position.due, currency: position.currency))" : "amounts"
                     note(
-                        "participant \(position.participant) is in default: it could not pay the "
-                            + "\(Money(position.due, currency: position.currency)) that were due, and its collateral "
-                            + "has paid them. It can neither send payments nor withdraw money until "
+                        "participant \(position.participant) is in default: it could not pay the \(due) that were due, "
+                            + "and its collateral has paid them. It can neither send payments nor withdraw money until "
                             + position.participant.release(in: workspace))
                 case .settled(let settlement, let booking):
                     settled(settlement, booking)
@@ -66,17 +88,31 @@ package struct Settler: Sendable {
                 }
             } catch let error where follows && Self.isTransient(error) && !Task.isCancelled {
                 agent.receivedNothing()
-                note("\(error); trying again")
+                noteOnce("\(error); trying again")
                 try await Task.sleep(for: .seconds(1))
+            } catch let error as OldEpoch {
+                throw LaunchError.failed(error.description)
             }
         }
+    }
+
+    private func request(toConfirm difference: CentralBank.Difference) -> String {
+        """
+        the difference after the loss is not booked, and no window is settled before it. To book it:
+            suanpan settle --confirm \(difference.digestText)\(file.map { " --file \($0)" } ?? "")\(workspace.flag)
+        """
+    }
+
+    /// A refusal of the central bank that ends with the recovery.
+    private struct OldEpoch: Error, CustomStringConvertible {
+        let description: String
     }
 
     /// A shard may have no leader for a while, all nodes may be down, and a disk may be full.
     private static func isTransient(_ error: any Error) -> Bool {
         switch error {
         case ClientError.misconfigured: false
-        case is ClientError, LaunchError.file, LaunchError.notRunning: true
+        case is ClientError, is OldEpoch, LaunchError.file, LaunchError.notRunning: true
         default: false
         }
     }
@@ -96,6 +132,17 @@ package struct Settler: Sendable {
                     + "'suanpan settle\(workspace.flag)' retries, and nothing is booked twice")
         case .lagging(let shard):
             return LaunchError.unavailable("shard \(shard) lags behind the directory", in: workspace)
+        case .transfer(let participant, let result):
+            let reason =
+                switch result {
+                case .decided(let decision), .conflict(let decision): decision.outcomeName
+                case .refused(let code): code.reason
+                case .unknown, .expired: "no reply in time"
+                }
+            return LaunchError.failed(
+                "the ledger does not take the deposits and withdrawals of participant \(participant) again "
+                    + "(\(reason)). If the participant or the settlement agent was lost too, add it again. "
+                    + "Then run 'suanpan settle\(workspace.flag)'")
         }
     }
 
@@ -105,6 +152,30 @@ package struct Settler: Sendable {
         _ agent: inout SettlementAgent, as id: ParticipantID, _ client: SuanpanClient, _ reader: SuanpanClient
     ) async throws -> SettlementAgent.Progress {
         switch agent.step {
+        case .windows(.cutOff(let window)):
+            let office = try Access.asOperator(workspace)
+            defer { office.close() }
+            return try await agent.received(office.windows(.cutOff(window)))
+        case .visit(let window):
+            if workspace.isCentralBankDown { return .waiting(window, .centralBank) }
+            let (old, calendar) = (agent, client.topology.calendar)
+            let progress: SettlementAgent.Progress
+            (agent, progress) = try await atCentralBank { bank in
+                var new = old
+                let now = Clocks.wall()
+                let progress = try new.visit(&bank, as: id, on: calendar.day(at: now), at: now)
+                return (new, progress)
+            }
+            return progress
+        case .submit(let records):
+            // A transfer keeps the id of the agent that began it.
+            let sender = records[0].id.instructing
+            let own = sender == id ? nil : try Access.asParticipant(sender, workspace)
+            defer { own?.close() }
+            for end in try await (own ?? client).submit(records.filter { $0.id.instructing == sender }) {
+                agent.received(end.result, of: end.id)
+            }
+            return .advanced
         case .windows(let operation): return try await agent.received(client.windows(operation))
         case .change(let changes): return try await agent.received(workspace.change(changes))
         case .position(let participant): return try await agent.received(reader.position(of: participant))
@@ -122,8 +193,32 @@ package struct Settler: Sendable {
                 throw noted(error, settlement.window)
             }
             // The file comes first, because no agent returns to a window that is settled.
-            if let booking { try await write(settlement, booking, agent: id, client) }
+            if let booking { try await write(booking.difference ?? settlement, booking, agent: id, client) }
             return agent.received(booking)
+        }
+    }
+
+    private func atCentralBank<Reply: Sendable>(
+        _ order: @escaping @Sendable (inout CentralBank) throws -> Reply
+    ) async throws -> Reply {
+        try await workspace.atCentralBank { bank in
+            do {
+                return try order(&bank)
+            } catch let refusal as CentralBank.Refusal {
+                guard case .oldEpoch = refusal else { throw refusal }
+                throw OldEpoch(description: "the central bank refuses: \(refusal)")
+            }
+        }
+    }
+
+    /// A cluster whose disks were copied back may have nothing to settle, and still lack what is booked.
+    private func compareBooks(_ reader: SuanpanClient) async throws {
+        guard !workspace.isCentralBankDown, let books = try? workspace.centralBank() else { return }
+        let directory = try await reader.windows(nil)
+        do {
+            try await atCentralBank { _ in try books.require(directory) }
+        } catch let error as LaunchError {
+            throw noted(error, directory.windows.open)
         }
     }
 
@@ -137,7 +232,7 @@ package struct Settler: Sendable {
     /// `nil` = no reply has come.
     private func book(_ settlement: Settlement) async throws -> CentralBank.Booking? {
         if workspace.isCentralBankDown { return nil }
-        let (booking, isLost, delay) = try await workspace.atCentralBank { bank in
+        let (booking, isLost, delay) = try await atCentralBank { bank in
             (try bank.settle(settlement, at: Clocks.wall()), bank.losesReply(), bank.behaviour.delayMilliseconds)
         }
         try await Task.sleep(for: .milliseconds(delay))
@@ -145,7 +240,7 @@ package struct Settler: Sendable {
     }
 
     private func write(
-        _ settlement: Settlement, _ booking: CentralBank.Booking, agent: ParticipantID, _ client: SuanpanClient
+        _ settlement: any SettlementFile, _ booking: CentralBank.Booking, agent: ParticipantID, _ client: SuanpanClient
     ) async throws {
         guard let file else { return }
         let ending = file.suffix(4)
@@ -157,7 +252,8 @@ package struct Settler: Sendable {
         if parts.isEmpty { note("window \(settlement.window): no money moves, so there is no file") }
         for part in parts {
             // `settlement.csv` becomes `settlement-7.csv`, and `settlement.xml` becomes `settlement-7-CNY.xml`.
-            let path = "\(file.dropLast(4))-\(settlement.window)\(part.name)\(ending)"
+            let mark = booking.difference == nil ? "" : "-difference"
+            let path = "\(file.dropLast(4))-\(settlement.window)\(mark)\(part.name)\(ending)"
             try FileStore.replace(path, with: part.text)
             note("written: \(path)")
         }
@@ -167,7 +263,7 @@ package struct Settler: Sendable {
 extension SuanpanClient {
     /// The settlement file in ISO 20022: a message for each currency.
     package func messages(
-        of settlement: Settlement, _ booking: CentralBank.Booking, agent: ParticipantID
+        of settlement: any SettlementFile, _ booking: CentralBank.Booking, agent: ParticipantID
     ) async throws -> [(currency: CurrencyCode, text: String)] {
         let agents = AgentDirectory(try await profiles())
         return try settlement.messages(

@@ -26,6 +26,8 @@ extension CentralBank {
         fileprivate var day: UInt16
         fileprivate var sequence: UInt64
         package fileprivate(set) var state = State.open
+        /// It moves nothing here, and is done from the start. See `TransferRepair`.
+        package fileprivate(set) var isCorrection = false
 
         /// The record with which the settlement agent reports the transfer to the ledger.
         package var record: Instruction {
@@ -33,7 +35,9 @@ extension CentralBank {
                 debtor: ParticipantID(participant), instructing: ParticipantID(agent), day: BusinessDay(day),
                 sequence: sequence)
             let kind: InstructionKind = isWithdrawal ? .withdrawal : .deposit
-            return Instruction(id: id, kind: kind, amount: amount, currency: currency, creditor: .none)
+            var record = Instruction(id: id, kind: kind, amount: amount, currency: currency, creditor: .none)
+            record.isPaidOut = isWithdrawal && state == .done
+            return record
         }
     }
 
@@ -49,6 +53,13 @@ extension CentralBank {
     }
 
     package var openTransfers: [Transfer] { transfers.filter { $0.state == .open } }
+
+    /// Deposits less withdrawals, as far as they are done. The ledger must have the same sums.
+    package var prefunded: [ParticipantID: Int128] {
+        transfers.filter { $0.state == .done && !$0.isCorrection }.reduce(into: [:]) { sums, one in
+            sums[ParticipantID(one.participant), default: 0] += Int128(one.amount) * (one.isWithdrawal ? -1 : 1)
+        }
+    }
 
     /// Begins a transfer. If the same one was begun on this day and has not ended, that one must be continued.
     /// Otherwise a command that was interrupted, and is run again, would move the money twice.
@@ -77,6 +88,19 @@ extension CentralBank {
         return transfer
     }
 
+    /// Adds a correction, which changes what the ledger has as prefunded by this amount, or by a part of it.
+    mutating func correct(
+        _ amount: Int128, of owner: ParticipantID, by agent: ParticipantID, on day: BusinessDay, at time: WallTime
+    ) {
+        guard let other = transfers.last(where: { $0.participant == owner.rawValue }) else { return }
+        sequence = max(sequence + 1, time.milliseconds)
+        transfers.append(
+            Transfer(
+                number: sequence, participant: owner.rawValue, agent: agent.rawValue, currency: other.currency,
+                amount: min(UInt64(clamping: amount.magnitude), Limits.maximumAmount), isWithdrawal: amount < 0,
+                day: day.rawValue, sequence: sequence, state: .done, isCorrection: true))
+    }
+
     package func transfer(_ number: UInt64) throws(Refusal) -> Transfer {
         guard let transfer = transfers.first(where: { $0.number == number }) else { throw .unknownTransfer(number) }
         return transfer
@@ -88,6 +112,14 @@ extension CentralBank {
     package mutating func received(
         _ result: RecordResult, of transfer: Transfer, today: BusinessDay
     ) throws(Refusal) -> TransferProgress {
+        // The first reply counts. After a loss, a later one may be another.
+        switch (try self.transfer(transfer.number).state, result) {
+        case (.open, _): break
+        case (.done, _): return .ended(.accepted)
+        case (.refused, .decided(let decision)) where decision.outcome != .accepted:
+            return .ended(decision.outcome ?? .voided)
+        case (.refused, _): return .ended(.voided)
+        }
         switch result {
         case .decided(let decision) where decision.outcome == .dayClosed:
             let moved = try move(transfer, to: today)
@@ -122,10 +154,8 @@ extension CentralBank {
     ///
     /// Returns the transfer as it is now. If somebody else has moved it meanwhile, it stays there: the ledger may have
     /// booked it under that id, and would book it again under a third one.
-    ///
-    /// A transfer that was done can move too. Then the ledger has lost it with the disks of a shard, and books it anew.
     package mutating func move(_ old: Transfer, to day: BusinessDay) throws(Refusal) -> Transfer {
-        if let index = transfers.firstIndex(of: old) { transfers[index].day = day.rawValue }
+        if old.state == .open, let index = transfers.firstIndex(of: old) { transfers[index].day = day.rawValue }
         return try transfer(old.number)
     }
 }

@@ -1,5 +1,6 @@
 import ClearingModel
 import Text
+import Wire
 
 /// The books of a simulated central bank: the money that the settlement agent holds there for each participant.
 ///
@@ -12,6 +13,9 @@ package struct CentralBank: Codable, Hashable, Sendable {
         package let currency: UInt16
         /// In minor units.
         package fileprivate(set) var money: Int128 = 0
+        /// The sums of all bookings.
+        package fileprivate(set) var net: Int128 = 0
+        package fileprivate(set) var due: Int128 = 0
     }
 
     /// A settled window.
@@ -23,6 +27,8 @@ package struct CentralBank: Codable, Hashable, Sendable {
         package let time: UInt64
         /// The participants that could not pay what was due. Their collateral has paid it.
         package let inDefault: [UInt32]
+        /// What was booked, if it is the first booking after a loss. It settles all windows up to this one.
+        package var difference: Difference?
     }
 
     /// How the simulated central bank behaves.
@@ -39,6 +45,10 @@ package struct CentralBank: Codable, Hashable, Sendable {
     package enum Refusal: Error, Hashable, Sendable, CustomStringConvertible {
         case otherDigest(WindowID, booked: String)
         case notNext(WindowID, last: UInt32)
+        /// A recovery has recorded a newer epoch than the cluster's.
+        case oldEpoch(Epoch, recorded: Epoch)
+        /// The cluster has settled a difference that these books lack.
+        case noDifference(Epoch)
         case overdrawn(ParticipantID, by: Money)
         case short(ParticipantID)
         /// The same transfer was begun today, and has this number.
@@ -48,8 +58,15 @@ package struct CentralBank: Codable, Hashable, Sendable {
         package var description: String {
             switch self {
             case .otherDigest(let window, let booked):
-                "it has booked window \(window) with other positions (digest \(booked)). Nothing was changed. "
-                    + "Run 'suanpan audit', keep the data, and report this as a bug"
+                "it has booked window \(window) with other positions (digest \(booked)). \(Self.copiedBack)"
+            case .notNext(let window, let last) where window.rawValue <= last:
+                "it has booked the windows up to \(last), and the cluster has not even settled window \(window). "
+                    + Self.copiedBack
+            case .oldEpoch(let epoch, let recorded):
+                "the cluster is in epoch \(epoch), and a recovery has recorded epoch \(recorded). Unless it still "
+                    + "runs, it was interrupted, or the disks are old copies: run 'suanpan cluster recover'"
+            case .noDifference(let epoch):
+                "it has not booked the difference of epoch \(epoch). Restore its file central-bank.json"
             case .notNext(let window, let last):
                 "it has booked the windows up to \(last), so window \(window) is not the next one. "
                     + "Restore its file central-bank.json"
@@ -62,6 +79,10 @@ package struct CentralBank: Codable, Hashable, Sendable {
             case .unknownTransfer(let number): "it has no transfer \(number)"
             }
         }
+
+        private static let copiedBack =
+            "Nothing was changed. If the disks of all nodes are old copies, run 'suanpan cluster recover "
+            + "--copied-back'. Otherwise run 'suanpan audit', and keep the data"
     }
 
     /// The number of windows whose bookings it keeps. Nobody requests older ones, because the shards forget their
@@ -77,39 +98,77 @@ package struct CentralBank: Codable, Hashable, Sendable {
     package internal(set) var transfers: [Transfer] = []
     /// The last sequence that the id of a transfer has got.
     var sequence: UInt64 = 0
+    /// The newest epoch that a recovery has recorded. So also a restore of an old backup uses no epoch twice.
+    package private(set) var epoch = Epoch.zero
+    /// That of the last booking.
+    private(set) var settledEpoch = Epoch.zero
+    var agreed: Agreed?
     private var replies = 0
 
     package init() {}
 
-    /// Books the positions of a window, and collects what is due. It is idempotent: the same window with the same
-    /// digest is booked once, and gets the same reply each time.
+    package mutating func record(_ new: Epoch) { epoch = max(epoch, new) }
+
+    /// The last window that is booked; 0 = none.
+    package var lastWindow: WindowID { WindowID(bookings.last?.window ?? 0) }
+
+    /// Whether a recovery has recorded an epoch whose difference is not booked.
+    package var awaitsDifference: Bool { settledEpoch < epoch }
+
+    /// Throws an error if the cluster lacks something that these books know. Nobody else may have noticed it.
+    ///
+    /// - Parameter directory: it must be newer than these books.
+    package func require(_ directory: WindowReply) throws(Refusal) {
+        try require(directory.epoch)
+        guard directory.settledEpoch == directory.epoch, lastWindow >= directory.windows.open else { return }
+        throw .notNext(directory.windows.open, last: lastWindow.rawValue)
+    }
+
+    func require(_ other: Epoch) throws(Refusal) {
+        if other < epoch { throw .oldEpoch(other, recorded: epoch) }
+    }
+
+    /// Books the positions of a window or a difference, and collects what is due. It is idempotent: the same window
+    /// with the same digest is booked once, and gets the same reply each time.
     package mutating func settle(_ settlement: Settlement, at time: WallTime) throws(Refusal) -> Booking {
+        try require(settlement.epoch)
         if let earlier = bookings.last(where: { $0.window == settlement.window.rawValue }) {
             guard earlier.digest == settlement.digestText else {
                 throw .otherDigest(settlement.window, booked: earlier.digest)
             }
             #if SUANPAN_MUTATIONS
                 if Mutation.active == .collectTwice {
-                    for one in settlement.positions { add(Int128(one.due), to: one.participant, one.currency) }
+                    for one in settlement.positions { add(one.due, to: one.participant, one.currency) }
                 }
             #endif
             return earlier
         }
-        let last = bookings.last?.window ?? 0
-        guard settlement.window.rawValue == last + 1 else { throw .notNext(settlement.window, last: last) }
+        let agreed = settlement.isCumulative && agreed?.epoch == settlement.epoch ? agreed : nil
+        guard agreed != nil || settlement.epoch == settledEpoch else { throw .noDifference(settlement.epoch) }
+        guard settlement.window > lastWindow, settlement.window == agreed?.window ?? lastWindow.next else {
+            throw .notNext(settlement.window, last: lastWindow.rawValue)
+        }
+        let difference = agreed == nil ? nil : difference(to: settlement)
+        // The loss may have come before the directory knew of a default.
+        let unsettled = bookings.filter { $0.window > agreed?.settled.rawValue ?? .max }
+        var inDefault = Set(unsettled.flatMap(\.inDefault))
         // If one position cannot be booked, nothing is.
         var changed = self
-        var inDefault: [UInt32] = []
-        for position in settlement.positions {
-            let money = changed.add(position.net + Int128(position.due), to: position.participant, position.currency)
+        for position in difference?.positions ?? settlement.positions {
+            let index = changed.add(position.net + position.due, to: position.participant, position.currency)
+            changed.accounts[index].net += position.net
+            changed.accounts[index].due += position.due
+            let money = changed.accounts[index].money
             guard money >= 0 else {
                 throw .overdrawn(position.participant, by: Money(-money, currency: position.currency))
             }
             let isShort = behaviour.short.contains(position.participant.rawValue)
-            if isShort, position.due > 0 { inDefault.append(position.participant.rawValue) }
+            if isShort, position.due > 0 { inDefault.insert(position.participant.rawValue) }
         }
-        let (window, digest) = (settlement.window.rawValue, settlement.digestText)
-        let booking = Booking(window: window, digest: digest, time: time.rawValue, inDefault: inDefault)
+        let booking = Booking(
+            window: settlement.window.rawValue, digest: settlement.digestText, time: time.rawValue,
+            inDefault: inDefault.sorted(), difference: difference)
+        changed.settledEpoch = settlement.epoch
         changed.bookings = changed.bookings.suffix(Self.keptBookings - 1) + [booking]
         self = changed
         return booking
@@ -126,14 +185,14 @@ package struct CentralBank: Codable, Hashable, Sendable {
         return replies * behaviour.lostReplies % 100 < behaviour.lostReplies
     }
 
-    /// Returns the new balance.
+    /// Returns the index of the account.
     @discardableResult
-    mutating func add(_ amount: Int128, to participant: ParticipantID, _ currency: UInt16) -> Int128 {
+    mutating func add(_ amount: Int128, to participant: ParticipantID, _ currency: UInt16) -> Int {
         let index = accounts.partitionPoint { $0.participant < participant.rawValue }
         if index == accounts.count || accounts[index].participant != participant.rawValue {
             accounts.insert(Account(participant: participant.rawValue, currency: currency), at: index)
         }
         accounts[index].money += amount
-        return accounts[index].money
+        return index
     }
 }

@@ -1,7 +1,18 @@
 import Text
 import Wire
 
-extension Settlement {
+extension CentralBank.Difference: SettlementFile {
+    /// Every line has the digest. Without a difference, there is only the header.
+    package var csv: String {
+        var file = CSVWriter(["window", "participant", "currency", "netMinorUnits", "dueMinorUnits", "digest"])
+        for one in positions {
+            file.append(["\(window)", "\(one.participant)", "\(one.currency)", "\(one.net)", "\(one.due)", digestText])
+        }
+        return file.text
+    }
+}
+
+extension Settlement: SettlementFile {
     private static let columns = [
         "window", "participant", "currency", "debitsMinorUnits", "creditsMinorUnits", "netMinorUnits", "dueMinorUnits",
         "debitCount", "creditCount", "digest",

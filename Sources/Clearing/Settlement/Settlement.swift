@@ -3,6 +3,14 @@ import Ledger
 import Text
 import Wire
 
+/// What a settlement file has: a window, or the difference after a loss.
+package protocol SettlementFile: Sendable {
+    var window: WindowID { get }
+    var digestText: String { get }
+    var positions: [NetPosition] { get }
+    var csv: String { get }
+}
+
 /// The multilateral net positions of one closed window, over all shards.
 package struct Settlement: Hashable, Sendable {
     package let window: WindowID
@@ -10,11 +18,19 @@ package struct Settlement: Hashable, Sendable {
     package let digest: UInt64
     /// Ascending by participant.
     package let rows: [SettlementRow]
+    package let epoch: Epoch
+    /// Whether the rows are the sums of all windows up to this one.
+    package let isCumulative: Bool
+    /// Whether a loss came after the window had opened. Then it may lack payments, or have corrections of other
+    /// windows. Only together with these does it add up to 0.
+    package let precedesLoss: Bool
 
     /// Joins the reports of all shards. Throws an error if a report is missing or wrong, or if a sum is not 0.
     ///
     /// - Parameter reports: what each shard has replied, in the order of the shards.
-    package init(_ window: WindowID, reports: [ReportReply], cluster: ClusterID) throws(SettlementError) {
+    package init(
+        _ window: WindowID, reports: [ReportReply], cluster: ClusterID, isCumulative: Bool = false
+    ) throws(SettlementError) {
         try Self.requireClosed(window, reports)
         let hash = SipHash(cluster: cluster)
         var hashes = WireWriter()
@@ -28,10 +44,12 @@ package struct Settlement: Hashable, Sendable {
             }
             hashes.u64(report.hash)
         }
-        self.window = window
+        (self.window, self.isCumulative) = (window, isCumulative)
+        epoch = reports.map(\.epoch).min() ?? .zero
+        precedesLoss = !isCumulative && reports.contains { window <= $0.epochWindow }
         digest = hashes.bytes.withUnsafeBytes { hash.hash($0) }
         rows = reports.flatMap(\.rows).sorted { $0.participant < $1.participant }
-        for sum in sums where sum.net != 0 {
+        for sum in sums where sum.net != 0 && !precedesLoss {
             throw .unbalanced(window, currency: sum.currency, difference: sum.net)
         }
     }
@@ -59,7 +77,7 @@ package struct Settlement: Hashable, Sendable {
     package var positions: [NetPosition] {
         Dictionary(grouping: rows, by: \.participant.direct).sorted { $0.key < $1.key }.map { direct, rows in
             let (net, due) = (rows.map(\.net).reduce(0, +), rows.map(\.due).reduce(0, +))
-            return NetPosition(participant: direct, currency: rows[0].currency, net: net, due: due)
+            return NetPosition(participant: direct, currency: rows[0].currency, net: net, due: Int128(due))
         }
     }
 }
@@ -75,15 +93,15 @@ extension SettlementRow {
 }
 
 /// What one direct participant owes all others for a window, or is owed by them.
-package struct NetPosition: Hashable, Sendable {
+package struct NetPosition: Codable, Hashable, Sendable {
     package let participant: ParticipantID
     package let currency: UInt16
     /// Positive: the participant is owed this. Negative: it owes this.
     package let net: Int128
-    /// What the central bank has to collect from the participant's own account.
-    package let due: UInt128
+    /// What the central bank has to collect from the participant's own account. A difference may return some.
+    package let due: Int128
 
-    package init(participant: ParticipantID, currency: UInt16, net: Int128, due: UInt128 = 0) {
+    package init(participant: ParticipantID, currency: UInt16, net: Int128, due: Int128 = 0) {
         self.participant = participant
         self.currency = currency
         self.net = net
@@ -118,6 +136,8 @@ package enum SettlementError: Error, Hashable, Sendable, CustomStringConvertible
     case unbalanced(WindowID, currency: UInt16, difference: Int128)
     /// The directory has the window as settled, and not with this digest.
     case otherDigest(WindowID, String)
+    /// The difference after a loss ends with this window, and the directory cannot cut it off.
+    case backlog(WindowID)
     /// ISO 20022 names currencies by letters.
     case noLetters(currency: UInt16)
 
@@ -137,6 +157,10 @@ package enum SettlementError: Error, Hashable, Sendable, CustomStringConvertible
         case .otherDigest(let window, let digest):
             "window \(window) was settled already, with other positions than these (digest \(digest)). "
                 + "Run 'suanpan audit', keep the data, and report this as a bug"
+        case .backlog(let window):
+            "the difference after the loss must include window \(window), but at most \(Limits.windowsAfterLoss) "
+                + "windows can be unsettled. Nothing was booked. Keep the data: these books must be settled by hand, "
+                + "and payments must continue in a new cluster"
         case .noLetters(let currency):
             "ISO 4217 has no letters for currency \(currency), so there is no ISO 20022 message: write CSV instead"
         }

@@ -1,4 +1,5 @@
 import ClearingModel
+import Client
 import Wire
 
 /// Settles closed windows, one after the other. It names the next step. Its driver does the step, and brings the reply.
@@ -6,11 +7,14 @@ import Wire
 /// ```
 ///   directory: windows ──▶ each shard: report ──▶ central bank ──▶ directory: defaults ──▶ directory: settled
 /// ```
+/// After a loss, it first repairs the transfers (`TransferRepair`), and cuts off. Then it settles one difference in the
+/// same way, from the cumulative reports, as soon as an operator has confirmed it.
+///
 /// Each step is harmless when repeated, and the agent stores nothing. So it may die between any two steps, and several
 /// agents may run at once.
 package struct SettlementAgent: Sendable {
     package enum Step: Hashable, Sendable {
-        /// Query the windows at the directory, or tell it that one is settled.
+        /// Query the windows at the directory, tell it that one is settled, or cut one off as an operator.
         case windows(WindowOperation?)
         case report(ReportRequest)
         /// Submit the net positions to the central bank.
@@ -18,6 +22,10 @@ package struct SettlementAgent: Sendable {
         /// Send these changes to the directory, as an operator. They declare defaults.
         case change([DirectoryChange])
         case position(ParticipantID)
+        /// Call `visit` with the books of the central bank. The window is only for messages.
+        case visit(WindowID)
+        /// Submit these records, and bring the result of each.
+        case submit([Instruction])
     }
 
     /// What a reply has shown.
@@ -30,6 +38,8 @@ package struct SettlementAgent: Sendable {
         case waiting(WindowID, Obstacle)
         /// The participant could not pay what was due. Its shard knows of the default now.
         case defaulted(NetPosition)
+        /// The driver pauses, unless it sets `confirmed`. Another agent may book it meanwhile.
+        case unconfirmed(CentralBank.Difference)
         case settled(Settlement, CentralBank.Booking)
     }
 
@@ -37,13 +47,17 @@ package struct SettlementAgent: Sendable {
         case notClosed(SettlementError.Wait)
         /// The central bank has not replied. It may have booked the window.
         case centralBank
-        /// This shard does not know of a default yet.
+        /// This shard does not know of a default yet, or is in another epoch.
         case lagging(ShardID)
+        /// The ledger does not take a deposit or a withdrawal of this participant that it has lost.
+        case transfer(ParticipantID, RecordResult)
     }
 
-    /// What the agent has learnt about the next window. Reports and bookings never change, so it outlasts a failure.
+    /// What the agent has learnt about the next window. It never changes in an epoch, so it outlasts a failure.
     private struct Work {
         let window: WindowID
+        var isDifference = false
+        var isConfirmed = false
         /// In the order of the shards. The last one may lack pages.
         var reports: [ReportReply] = []
         var settlement: Settlement?
@@ -56,6 +70,11 @@ package struct SettlementAgent: Sendable {
 
     private let cluster: ClusterID
     private let shards: Int
+    /// The digest of a difference that an operator has seen and confirmed.
+    package var confirmed: String?
+    /// What the directory has said last.
+    private var directory = WindowReply.blank
+    private var repair: TransferRepair?
     private var work: Work?
     /// Whether the agent has to query the windows before it goes on.
     private var isStale = true
@@ -67,16 +86,21 @@ package struct SettlementAgent: Sendable {
     }
 
     package var step: Step {
+        if !isStale, let repair { return repair.step }
         guard !isStale, let work else { return .windows(nil) }
+        guard work.window < directory.windows.open else { return .windows(.cutOff(directory.windows.open.next)) }
         guard let settlement = work.settlement else {
             let after = work.reports.last.flatMap { $0.hasMore ? $0.rows.last?.participant : nil }
             let shard = ShardID(UInt16(work.reports.count + (after == nil ? 1 : 0)))
-            return .report(ReportRequest(shard: shard, window: work.window, after: after ?? .none))
+            return .report(
+                ReportRequest(shard: shard, window: work.window, after: after ?? .none, isCumulative: work.isDifference)
+            )
         }
+        if work.isDifference, !work.isConfirmed { return .visit(work.window) }
         guard work.booking != nil else { return .book(settlement) }
         // The settlement lets a participant pay again. So its shard must know of a default first.
         guard let first = work.defaulters.first else {
-            return .windows(.settled(work.window, digest: settlement.digest))
+            return .windows(.settled(work.window, digest: settlement.digest, epoch: settlement.epoch))
         }
         return work.version == nil ? .change(work.defaulters.map { .defaulted($0, true) }) : .position(first)
     }
@@ -87,12 +111,20 @@ package struct SettlementAgent: Sendable {
     package mutating func receivedNothing() { isStale = true }
 
     package mutating func received(_ reply: WindowReply) throws(SettlementError) -> Progress {
-        if step != .windows(nil), let settlement = work?.settlement, let booking = work?.booking {
+        if case .windows(.settled) = step, let settlement = work?.settlement, let booking = work?.booking {
             work = nil
             guard reply.result != .otherDigest else { throw .otherDigest(settlement.window, settlement.digestText) }
-            return reply.windows.settled >= settlement.window ? .settled(settlement, booking) : .advanced
+            let isSettled = reply.result != .otherEpoch && reply.windows.settled >= settlement.window
+            return isSettled ? .settled(settlement, booking) : .advanced
         }
-        isStale = false
+        if reply.epoch != directory.epoch { (work, repair) = (nil, nil) }
+        (directory, isStale) = (reply, false)
+        if reply.result == .backlog, let window = work?.window { throw .backlog(window) }
+        guard reply.settledEpoch == reply.epoch else {
+            if work == nil, repair == nil { repair = TransferRepair(reply, shards: shards) }
+            return .advanced
+        }
+        repair = nil
         let next = reply.windows.settled.next
         if let window = work?.window, window < next, work?.booking != nil {
             // The window is settled already. A participant may have paid since then, so nobody is declared in default
@@ -106,7 +138,16 @@ package struct SettlementAgent: Sendable {
 
     /// - Throws: `SettlementError` if the reports are forgotten or wrong. Then the agent begins the window anew.
     package mutating func received(_ page: ReportReply) throws(SettlementError) -> Progress {
-        guard case .report(let request) = step, var new = work else { preconditionFailure("no report was requested") }
+        guard case .report(let request) = step else { preconditionFailure("no report was requested") }
+        // A shard forgets the sums when another agent has gone on.
+        if page.epoch != directory.epoch || request.isCumulative && page.result == .forgotten {
+            isStale = true
+            return .waiting(repair?.window ?? request.window, .lagging(request.shard))
+        }
+        guard var new = work else {
+            repair?.received(page)
+            return .advanced
+        }
         if page.result == .notClosed {
             return .waiting(new.window, .notClosed(SettlementError.Wait(shard: request.shard, waitsFor: page.waitsFor)))
         }
@@ -117,11 +158,38 @@ package struct SettlementAgent: Sendable {
         report.hasMore = page.hasMore && !page.rows.isEmpty
         new.reports.append(report)
         if new.reports.count == shards, !report.hasMore {
-            new.settlement = try Settlement(new.window, reports: new.reports, cluster: cluster)
+            new.settlement = try Settlement(
+                new.window, reports: new.reports, cluster: cluster, isCumulative: new.isDifference)
         }
         work = new
         return .advanced
     }
+
+    /// Does the step `visit`. If the changed books cannot be stored, the changed agent must be dropped too.
+    ///
+    /// - Parameter id: the settlement agent.
+    package mutating func visit(
+        _ bank: inout CentralBank, as id: ParticipantID, on today: BusinessDay, at time: WallTime
+    ) throws(CentralBank.Refusal) -> Progress {
+        guard case .visit(let window) = step else { preconditionFailure("no visit is due") }
+        try bank.require(directory.epoch)
+        bank.record(directory.epoch)
+        if let sums = work?.settlement {
+            isStale = confirmed != sums.digestText && bank.settledEpoch < sums.epoch
+            work?.isConfirmed = !isStale
+            return isStale ? .unconfirmed(bank.difference(to: sums)) : .advanced
+        }
+        if bank.agreed?.epoch != bank.epoch, let obstacle = try repair?.visit(&bank, as: id, on: today, at: time) {
+            return .waiting(window, obstacle)
+        }
+        if let agreed = bank.agreed, agreed.epoch == bank.epoch {
+            (repair, work) = (nil, Work(window: agreed.window, isDifference: true))
+        }
+        return .advanced
+    }
+
+    /// The result of one record of the step `submit`.
+    package mutating func received(_ result: RecordResult, of id: TransactionID) { repair?.received(result, of: id) }
 
     /// - Parameter booking: `nil` = the central bank has not replied.
     package mutating func received(_ booking: CentralBank.Booking?) -> Progress {
@@ -145,10 +213,16 @@ package struct SettlementAgent: Sendable {
     }
 
     package mutating func received(_ position: PositionReply) -> Progress {
+        if repair != nil {
+            repair?.received(position)
+            return .advanced
+        }
         guard case .position(let participant) = step, let version = work?.version, let settlement = work?.settlement
         else { preconditionFailure("no position was requested") }
         guard position.directoryVersion >= version else { return .waiting(settlement.window, .lagging(position.shard)) }
         work?.defaulters.removeFirst()
-        return settlement.positions.first { $0.participant == participant }.map { .defaulted($0) } ?? .advanced
+        let positions = work?.booking?.difference?.positions ?? settlement.positions
+        let own = positions.first { $0.participant == participant }
+        return .defaulted(own ?? NetPosition(participant: participant, currency: position.currency, net: 0))
     }
 }

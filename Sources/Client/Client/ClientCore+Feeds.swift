@@ -26,7 +26,7 @@ extension ClientCore {
         for placement in topology.placements where !placement.shard.isDirectory {
             let subscription = Subscribe(
                 shard: placement.shard, filter: filter, participant: participant, cluster: cursor.cluster,
-                next: cursor[placement.shard])
+                next: cursor[placement.shard], epoch: cursor.epoch(of: placement.shard))
             streams.append(FeedStream(subscription: subscription, identity: identity, token: token, retryAt: now))
         }
         followFeeds(now, &out)
@@ -112,11 +112,13 @@ extension ClientCore {
         guard let at = stream(of: request, on: connection) else { return }
         let subscription = streams[at].subscription
         guard let frame = try? FeedFrame.decode(body), frame.shard == subscription.shard,
-            subscription.next == Subscribe.now || frame.next >= subscription.next
+            subscription.next == Subscribe.now || frame.next >= subscription.next || frame.lostAfter != nil
         else { return fail(connection) }
-        streams[at].subscription.next = frame.next
+        (streams[at].subscription.next, streams[at].subscription.epoch) = (frame.next, frame.epoch)
         streams[at].failures = 0
-        let part = FeedPart(shard: frame.shard, lines: frame.lines, next: frame.next, isExpired: frame.isExpired)
+        let part = FeedPart(
+            shard: frame.shard, lines: frame.lines, next: frame.next, isExpired: frame.isExpired, epoch: frame.epoch,
+            lostAfter: frame.lostAfter)
         out.feeds.append((streams[at].token, .received(part)))
     }
 

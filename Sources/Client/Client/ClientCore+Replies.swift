@@ -71,11 +71,22 @@ extension ClientCore {
             let message = "node \(node) belongs to another founding of this cluster, which does not know its payments"
             refusal = Refusal(.wrongCluster, message: message)
         }
+        let epoch = ClusterMap.epoch(of: hello.mapNumber)
+        if refusal == nil, hello.side != .newcomer, epoch < self.epoch {
+            refusal = Refusal(.unavailable, message: "node \(node) has missed the recovery of epoch \(self.epoch)")
+        }
         if let refusal {
             out.actions.append(.connectionRefused(ConnectionID(UInt32(connection)), refusal))
             return fail(connection)
         }
         foundingDigest = foundingDigest ?? hello.digest
+        if epoch > self.epoch {
+            self.epoch = epoch
+            // A node that the recovery has given up may still run, and decide payments of a lost history.
+            for other in connections.indices where [.ready, .draining].contains(connections[other].phase) {
+                drop(other, now, &out)
+            }
+        }
         connections[connection].phase = .ready
         connections[connection].failures = 0
         connections[connection].turnedAwayAt = nil

@@ -29,6 +29,8 @@ package struct ClientCore {
     var wheel: TimerWheel
     /// The digest in the first hello of a node. A cluster that was founded again would decide a retry a second time.
     var foundingDigest: TopologyDigest?
+    /// The newest one that the hello of a node had.
+    var epoch = Epoch.zero
     var watch: MapWatch
     /// One for each shard, then one for each node.
     var routes: [Route]

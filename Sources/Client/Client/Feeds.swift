@@ -4,15 +4,17 @@ import Wire
 /// Where a subscriber resumes: the first payment of each shard that it has not received.
 ///
 /// As text it is `CLUSTER:NUMBER.NUMBER.…`, with a number for each shard. `now` in place of a number means that only
-/// later payments of the shard are wanted.
+/// later payments of the shard are wanted. After a recovery a number is `EPOCH-NUMBER`.
 public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     package let cluster: ClusterID
     private var next: [Ordinal]
+    private var epochs: [Epoch]
 
     /// The same position in every shard: `zero` = from the start, `Subscribe.now` = only what is decided later.
     package init(_ topology: ClusterTopology, from next: Ordinal) {
         cluster = topology.cluster
         self.next = Array(repeating: next, count: topology.shardCount)
+        epochs = Array(repeating: .zero, count: topology.shardCount)
     }
 
     /// Before the oldest payment that the cluster keeps.
@@ -31,28 +33,38 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Moves the cursor past what was received. Keep it together with what you have booked.
-    package mutating func pass(_ part: FeedPart) { self[part.shard] = part.next }
+    package mutating func pass(_ part: FeedPart) { set(part.shard, to: part.next, in: part.epoch) }
+
+    package mutating func set(_ shard: ShardID, to ordinal: Ordinal, in epoch: Epoch) {
+        guard next.indices.contains(Int(shard.rawValue) - 1) else { return }
+        (next[Int(shard.rawValue) - 1], epochs[Int(shard.rawValue) - 1]) = (ordinal, epoch)
+    }
+
+    /// The epoch in which a shard has given its number.
+    package func epoch(of shard: ShardID) -> Epoch {
+        epochs.indices.contains(Int(shard.rawValue) - 1) ? epochs[Int(shard.rawValue) - 1] : .zero
+    }
 
     /// The text form, to store.
     public var description: String {
-        "\(cluster):" + next.map { $0 == Subscribe.now ? "now" : "\($0)" }.joined(separator: ".")
+        let numbers = zip(epochs, next).map { $1 == Subscribe.now ? "now" : $0 == .zero ? "\($1)" : "\($0)-\($1)" }
+        return "\(cluster):" + numbers.joined(separator: ".")
     }
 
     /// Reads the text form; `nil` if the text is no cursor.
     public init?(_ text: String) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count == 2, let cluster = ClusterID(String(parts[0])) else { return nil }
-        var next: [Ordinal] = []
+        (self.cluster, next, epochs) = (cluster, [], [])
         for number in parts[1].split(separator: ".", omittingEmptySubsequences: false) {
-            guard number != "now" else {
-                next.append(Subscribe.now)
-                continue
-            }
-            guard let ordinal = UInt64(number), ordinal <= Ordinal.count else { return nil }
+            let halves = number.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
+            guard let epoch = halves.count == 1 ? 0 : UInt16(halves[0]),
+                let ordinal = number == "now" ? Subscribe.now.rawValue : UInt64(halves[halves.count - 1]),
+                number == "now" || ordinal <= Ordinal.count
+            else { return nil }
             next.append(Ordinal(ordinal))
+            epochs.append(Epoch(epoch))
         }
-        self.cluster = cluster
-        self.next = next
     }
 }
 
@@ -65,8 +77,17 @@ package struct FeedPart: Sendable {
     package var next: Ordinal
     /// Payments below `next` may be missing, because the cluster no longer keeps their day.
     package var isExpired: Bool
+    /// The epoch of `next`.
+    package var epoch: Epoch
+    /// See `FeedFrame.lostAfter`.
+    package var lostAfter: WallTime?
 
-    package init(shard: ShardID, lines: [FeedLine], next: Ordinal, isExpired: Bool) {
+    package init(
+        shard: ShardID, lines: [FeedLine], next: Ordinal, isExpired: Bool, epoch: Epoch = .zero,
+        lostAfter: WallTime? = nil
+    ) {
+        self.epoch = epoch
+        self.lostAfter = lostAfter
         self.shard = shard
         self.lines = lines
         self.next = next

@@ -15,6 +15,10 @@ public struct EventBatch: Sendable {
     public let cursor: FeedCursor
     /// Whether earlier events may be missing, because the cluster no longer keeps their business day.
     public let mayHaveGaps: Bool
+    /// After a recovery from a disaster: the cluster has lost the events of this shard that you have received with a
+    /// later `decision.ledgerTime` than this. Reverse what you have booked from them. Such a batch has no events. A
+    /// lost payment may be sent again, and then comes as a new event. `nil` = nothing was lost.
+    public let lostAfter: WallTime?
 
     /// The payments that wait for this participant's approval. Respond to each one, with ``SuanpanClient/approve(_:)``
     /// or ``SuanpanClient/decline(_:reason:)``, before you store ``cursor``.
@@ -74,7 +78,9 @@ public struct EventStream: AsyncSequence, Sendable {
             do {
                 guard !Task.isCancelled, let part = try await parts?.next() else { return nil }
                 cursor.pass(part)
-                return EventBatch(shard: part.shard, events: part.lines, cursor: cursor, mayHaveGaps: part.isExpired)
+                return EventBatch(
+                    shard: part.shard, events: part.lines, cursor: cursor, mayHaveGaps: part.isExpired,
+                    lostAfter: part.lostAfter)
             } catch let error as ClientError {
                 throw error
             } catch {

@@ -1,9 +1,12 @@
-/// The holder of a certificate: `suanpan://CLUSTER/node/3`, `/participant/104`, `/operator/NAME` or `/regulator/NAME`.
+/// The holder of a certificate: `suanpan://CLUSTER/node/3`, `/participant/104`, `/operator/NAME`, `/regulator/NAME`
+/// or `/backup/NAME`.
 public enum CertificateHolder: Hashable, Sendable, CustomStringConvertible {
     case node(NodeID)
     case participant(ParticipantID)
     case `operator`(String)
     case regulator(String)
+    /// The only one who may read the logs. They have the cluster's secret.
+    case backup(String)
 
     public var description: String {
         switch self {
@@ -11,6 +14,7 @@ public enum CertificateHolder: Hashable, Sendable, CustomStringConvertible {
         case .participant(let id): "participant/\(id)"
         case .operator(let name): "operator/\(name)"
         case .regulator(let name): "regulator/\(name)"
+        case .backup(let name): "backup/\(name)"
         }
     }
 
@@ -29,6 +33,7 @@ public enum CertificateHolder: Hashable, Sendable, CustomStringConvertible {
         case "participant" where number > 0: self = .participant(ParticipantID(number))
         case "operator": self = .operator(String(parts[1]))
         case "regulator": self = .regulator(String(parts[1]))
+        case "backup": self = .backup(String(parts[1]))
         default: return nil
         }
     }
@@ -41,6 +46,7 @@ public struct Authority: Hashable, Sendable {
     public private(set) var participants: [ParticipantID]
     public var operatorName: String?
     public var regulatorName: String?
+    public var backupName: String?
 
     public init(roles: [CertificateHolder]) {
         var participants: Set<ParticipantID> = []
@@ -50,6 +56,7 @@ public struct Authority: Hashable, Sendable {
             case .participant(let id): participants.insert(id)
             case .operator(let name): operatorName = name
             case .regulator(let name): regulatorName = name
+            case .backup(let name): backupName = name
             }
         }
         self.participants = participants.sorted()
@@ -60,7 +67,7 @@ public struct Authority: Hashable, Sendable {
     public var account: CertificateHolder? {
         if let node { return .node(node) }
         if let first = participants.first { return .participant(first.direct) }
-        return operatorName == nil ? regulatorName.map { .regulator($0) } : nil
+        return operatorName == nil ? regulatorName.map { .regulator($0) } ?? backupName.map { .backup($0) } : nil
     }
 
     /// Whether this holder may send instructions for `participant`. Operators move no money; regulators only read.
@@ -88,5 +95,5 @@ public struct Authority: Hashable, Sendable {
         return maySee(record.id) || mayInstruct(record.creditor)
     }
 
-    public var isEmpty: Bool { node == nil && participants.isEmpty && operatorName == nil && regulatorName == nil }
+    public var isEmpty: Bool { account == nil && operatorName == nil }
 }

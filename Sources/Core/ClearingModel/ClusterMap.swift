@@ -6,7 +6,33 @@ public struct ClusterMap: Hashable, Sendable {
     public static let usualDeadAfterSeconds: UInt32 = 600
     public static let deadAfterRange: ClosedRange<UInt32> = 1...30 * 86_400
 
-    /// 1 for the first map, and one more with each change.
+    /// A disk that has entered the present epoch, or may still do so.
+    public struct Survivor: Hashable, Sendable {
+        public var replica: ReplicaID
+        /// The epoch that it had at the recovery. An older image of it is no survivor.
+        public var since: Epoch
+
+        public init(_ replica: ReplicaID, since: Epoch) { (self.replica, self.since) = (replica, since) }
+    }
+
+    /// A shard had lost its quorum, and went on from one replica.
+    public struct Loss: Hashable, Sendable {
+        public var shard: ShardID
+        public var epoch: Epoch
+        /// The log is kept at least up to here. Later entries of older epochs may be lost.
+        public var kept: LogIndex
+        /// The ordinals below this one were known to be committed, and `certainAt` is the ledger time of their last
+        /// entry. The rest of the log may be that of a deposed leader, and the lost disks may have committed other
+        /// entries there.
+        public var certain = Ordinal(.max)
+        public var certainAt = WallTime.zero
+
+        public init(_ shard: ShardID, in epoch: Epoch, kept: LogIndex) {
+            (self.shard, self.epoch, self.kept) = (shard, epoch, kept)
+        }
+    }
+
+    /// 1 for the first map, and one more with each change. The upper 24 bits are the `epoch`.
     public var number: UInt64 = 1
     /// The random number of the `cluster init` that founded the cluster. Nodes of two foundings refuse each other.
     public var founding: UInt64
@@ -24,6 +50,11 @@ public struct ClusterMap: Hashable, Sendable {
     public var deadAfterSeconds = usualDeadAfterSeconds
     /// An operator has requested a rebalance, and it is not finished.
     public var wantsRebalance = false
+    /// The random number of the recovery that began this epoch; 0 in epoch 0.
+    public var recovery: UInt64 = 0
+    public var survivors: [Survivor] = []
+    /// Of all epochs, oldest first.
+    public var losses: [Loss] = []
 
     /// The first map of a cluster.
     public init(_ topology: ClusterTopology, founding: UInt64) {
@@ -39,6 +70,19 @@ public struct ClusterMap: Hashable, Sendable {
         fixed.placements = firstPlacements
         return fixed
     }
+
+    public var epoch: Epoch { Self.epoch(of: number) }
+
+    /// The epoch of the map with this number.
+    public static func epoch(of number: UInt64) -> Epoch { Term(number).epoch }
+
+    /// Whether a disk whose own map has this epoch may follow this map. Other disks may contradict the logs.
+    public func admits(_ replica: ReplicaID, from own: Epoch) -> Bool {
+        own >= epoch || survivors.contains { $0.replica == replica && $0.since <= own }
+    }
+
+    /// The last epoch at whose start a shard had lost its quorum; 0 = it never had.
+    public func lostIn(_ shard: ShardID) -> Epoch { losses.last { $0.shard == shard }?.epoch ?? .zero }
 
     public var deadAfter: MonotonicTime.Span { .seconds(UInt64(deadAfterSeconds)) }
 

@@ -36,7 +36,7 @@ public struct ShardID: Identifier {
 }
 
 /// A Raft term (Raft §5.1).
-public struct Term: Identifier {
+public struct Term: EpochNumber {
     public let rawValue: UInt64
     @inlinable public init(rawValue: UInt64) { self.rawValue = rawValue }
 }
@@ -97,31 +97,14 @@ public struct WindowID: Identifier {
     @inlinable public init(rawValue: UInt32) { self.rawValue = rawValue }
 }
 
-/// The number of a credit batch in one stream. A stream goes from one shard to another; its first batch is 1.
-///
-/// The upper 24 bits say how often the stream was restarted. The lower 40 bits count the batches since then.
-public struct BatchNumber: Identifier {
+/// The number of a credit batch in one stream, which goes from one shard to another. Each epoch counts from 1.
+public struct BatchNumber: EpochNumber {
     public let rawValue: UInt64
     @inlinable public init(rawValue: UInt64) { self.rawValue = rawValue }
-
-    private static let countBits: UInt64 = 40
-    /// A stream can be restarted so often.
-    public static let maximumRestart: UInt32 = 1 << 23 - 1
-
-    /// The number before the first batch after a restart.
-    public static func start(of restart: UInt32) -> BatchNumber {
-        BatchNumber(rawValue: UInt64(restart) << countBits)
-    }
-
-    /// 0 = the stream was never restarted.
-    public var restart: UInt32 { UInt32(truncatingIfNeeded: rawValue >> Self.countBits) }
-    /// Number of batches since the restart, this one included.
-    public var count: UInt64 { rawValue & (1 << Self.countBits - 1) }
-    public var description: String { restart == 0 ? "\(count)" : "\(count) after restart \(restart)" }
 }
 
 /// The version of the directory. Every change of the directory increases it.
-public struct DirectoryVersion: Identifier {
+public struct DirectoryVersion: EpochNumber {
     public let rawValue: UInt64
     @inlinable public init(rawValue: UInt64) { self.rawValue = rawValue }
 }

@@ -101,7 +101,9 @@ public enum Limits {
 
     // Windows
     /// The open window and those that wait for their settlement. With so many, no further cut-off is possible.
-    public static let unsettledWindows = 64
+    public static let unsettledWindows = 56
+    /// The settlement after a loss needs cut-offs of its own, so it may go on up to here.
+    public static let windowsAfterLoss = 64
     /// Each shard keeps the reports of so many closed windows.
     public static let keptReports = 128
 

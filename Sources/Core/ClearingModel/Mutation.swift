@@ -32,8 +32,6 @@
         case closeWithoutStream
         /// A shard applies credits of a window before it has opened this window.
         case creditEarly
-        /// A restart of credits takes everything back in the first unclosed window. The audit's model agrees.
-        case takeBackEarly
         /// A withdrawal may take all of the participant's available liquidity.
         case withdrawAvailable
         /// A sponsor's due leaves out those that it sponsors.
@@ -102,6 +100,16 @@
         case removalForgetsLog
         /// A rebalance also makes moves that gain nothing.
         case balanceWithoutGain
+        /// A subscriber's cursor of an older epoch is taken as it is.
+        case reuseCursor
+        /// A disk that a recovery has given up enters the new epoch.
+        case allowLostDisk
+        /// In a new epoch, a shard closes windows before the totals of the others have arrived.
+        case closeBeforeTotals
+        /// The central bank books windows again that it has booked before a loss.
+        case bookAgain
+        /// A withdrawal that was paid out needs cover like a new one.
+        case checkPaidWithdrawal
 
         /// The bug that this process contains. Set it once, before anything else runs.
         nonisolated(unsafe) public static var active: Mutation?

@@ -135,6 +135,13 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case subscriberStalled
     /// A subscriber may have missed a payment, because the payment's day is no longer kept.
     case cursorExpired
+    // Losses, as the simulator sees them
+    /// A recovery has lost committed entries of a clearing shard, or of the directory.
+    case shardEntriesLost, directoryEntriesLost
+    /// The chosen log had other entries in their place, which had never been committed.
+    case lostEntriesReplaced
+    /// A subscriber had received payments that are lost.
+    case notificationsTakenBack
 
     public func happened() { Self.counters[rawValue].add(1, ordering: .relaxed) }
 

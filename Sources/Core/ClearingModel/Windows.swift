@@ -14,7 +14,7 @@ public struct WindowState: Hashable, Sendable {
 
     /// Whether the numbers fit together: not too many windows wait for their settlement.
     public var isPossible: Bool {
-        settled < open && open.rawValue - settled.rawValue <= UInt32(Limits.unsettledWindows)
+        settled < open && open.rawValue - settled.rawValue <= UInt32(Limits.windowsAfterLoss)
     }
 
     /// Takes over a state that is newer in one of the two numbers. An older state changes nothing.

@@ -75,6 +75,7 @@ extension Engine {
             if mayTakeTime(follower, in: group) { moves.sent(entries, in: self) }
             raft(of: group) { $0.entriesLoaded(for: follower, entries, now: now, &$1) }
         case .repair(let request, let node): respond(request, entries, to: node)
+        case .backup(let then): then(entries)
         case .past(let shard, let past):
             // Without a failure that the disk or damage has caused, the log does not have what is not in `entries`.
             subscriptions.read(entries, isAll: failure ?? .notFound == .notFound, of: shard, past, in: self)

@@ -6,6 +6,7 @@ extension Engine {
         guard isRunning else { return ["recovering or stopping"] }
         if isDropped { return ["it is decommissioned; do: stop it"] }
         let asleep = map.shards(of: me.node).filter { groups[$0] == nil }
+        if let reason = asleep.compactMap(notVoting).first { return ["\(reason.why); do: \(reason.advice)"] }
         if !asleep.isEmpty { return ["it is getting new replicas; do: wait"] }
         let replicas = groups.all.filter { !$0.isLeftOver }.compactMap { group -> String? in
             let name = "\(group.shard.isDirectory ? "" : "shard ")\(group.shard)"

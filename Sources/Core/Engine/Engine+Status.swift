@@ -18,9 +18,12 @@ extension Engine {
     /// Why this node's replica of a shard is not voting: the others cannot rely on it for their quorum. `nil` = it
     /// votes, or this node has no replica of the shard.
     package func notVoting(_ shard: ShardID) -> NodeStatus.NotVoting? {
+        let anew = Self.newDisk(for: me.node)
+        if wants(shard), barred.contains(shard) {
+            return NodeStatus.NotVoting("its disk knows entries that the shard has lost", do: anew)
+        }
         guard let group = groups[shard], !group.isLeftOver else { return nil }
         let fence = group.raft.fence
-        let anew = Self.newDisk(for: me.node)
         if group.raft.halted != nil {
             return NodeStatus.NotVoting(NodeStatus.NotVoting.contradiction, do: "suanpan audit; then \(anew)")
         }
@@ -30,6 +33,9 @@ extension Engine {
         if peers.count(where: \.hasOtherTopology) * 2 > peers.count {
             return NodeStatus.NotVoting(
                 "most nodes belong to another founding of the cluster", do: anew)
+        }
+        if group.raft.awaitsRecovery, leaders[shard] == nil {
+            return NodeStatus.NotVoting("the shard's recovery is not finished", do: "suanpan cluster recover")
         }
         let awaited = group.raft.awaitedForBootstrap
         if !awaited.isEmpty {
@@ -57,6 +63,10 @@ extension Engine {
             return NodeStatus.NotVoting(
                 "it cannot read its log back", do: "check the disk of node \(me.node)", stores: true)
         }
+        if isOldImage, fence.contains(.noVote) {
+            return NodeStatus.NotVoting(
+                "its disk is an old image", do: "wait for a leader; without a quorum: suanpan cluster recover")
+        }
         // `leaderlessSince` is up to a second old: the shard may have a leader since then.
         if !group.raft.leaderIsLive, let since = group.leaderlessSince, now - since >= Self.electionWait {
             return NodeStatus.NotVoting("it has no leader", do: "start the other nodes, or repair the network")
@@ -69,6 +79,11 @@ extension Engine {
 
     /// The current state hashes of all groups, to compare replicas. O(state).
     package func stateHashes() -> [StateHash] { groups.all.filter { !$0.lacksState }.map(\.stateHash) }
+
+    /// That of a clearing shard's ledger, after the last applied entry.
+    package func runningHash(of shard: ShardID) -> UInt64? {
+        groups[shard].flatMap { $0.lacksState ? nil : $0.clearing?.ledger.runningHash }
+    }
 
     var unsyncedBytes: Int { log.unsyncedBytes }
 

@@ -54,6 +54,9 @@ package final class Engine {
     /// The end of the log, and since when it has not moved. Shows `closeIdleLog` that the log is idle.
     var logEnd = (position: LogSequence.zero, since: MonotonicTime(0))
     var isDiskFull = false
+    /// Where the recovered log ended, and whether a peer has known a longer one.
+    var startAddress: LogAddress?
+    var isOldImage = false
     /// Free bytes in the file system of the data directory, as last measured.
     package internal(set) var freeBytes: UInt64?
     /// The memory that the process may still take. The node sets it about once a second.
@@ -75,6 +78,8 @@ package final class Engine {
     var recovering: [RecoveredShard] = []
     /// Removed replicas, oldest first, until the new start of their log is durable.
     var removals: [(shard: ShardID, begins: LogSequence)] = []
+    /// The wanted replicas that were reported because they `isAheadOfShard`.
+    var barred: Set<ShardID> = []
     /// Position of the group with which `checkpointLaggards` continues.
     var nextLaggard = 0
     /// Effects that the last called Raft replica has returned.
@@ -102,6 +107,8 @@ package final class Engine {
     let snapshotReceiver = SnapshotReceiver()
     let backfill = Backfill()
     let runCopier = RunCopier()
+    let backupSource = BackupSource()
+    let restoreTarget = RestoreTarget()
     let pageReads = PageReads()
     let windowWatch = WindowWatch()
     let housekeeping: Housekeeping
@@ -118,12 +125,13 @@ package final class Engine {
         case repair(RepairRequest, NodeID)
         /// Old entries for subscribers.
         case past(ClearingShard, PastRead)
+        case backup(([RaftEntry]) -> Void)
 
         /// The group that gets the entries.
         var group: Group? {
             switch self {
             case .apply(let group), .follower(let group, _): group
-            case .repair, .past: nil
+            case .repair, .past, .backup: nil
             }
         }
     }
@@ -212,9 +220,7 @@ package final class Engine {
             sendNotices()
             subscriptions.watch(in: self)
         }
-        directory?.proposeSecret(in: self)
-        directory?.keepSchedule(in: self)
-        directory?.keepLogFresh(in: self)
+        directory?.tick(in: self)
         let newest = newestDirectory
         for shard in groups.clearing { shard.tick(now: now, wall: self.wall, newest: newest, in: self) }
         tickRuns()
@@ -223,6 +229,7 @@ package final class Engine {
         housekeeping.runIfDue(in: self)
         moves.tick(in: self)
         backfill.goOn(in: self)
+        backupSource.goOn(in: self)
     }
 
     /// Ends an iteration of the event loop. Afterwards the node carries out the effects.
@@ -252,6 +259,7 @@ package final class Engine {
         isTick = false
         drainLogEvents()
         snapshotReceiver.finish(in: self)
+        restoreTarget.goOn(in: self)
         writeCheckpoints()
         if hasRunProgress { stepRuns() }
         hasRunProgress = false

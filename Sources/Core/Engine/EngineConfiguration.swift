@@ -28,8 +28,6 @@ package struct EngineConfiguration: Sendable {
     /// While a leader has this many records in flight, its next entry stays open and grows. Two full entries last for
     /// 250,000 records a second at a round trip of 60 ms.
     var pipelineRecords: Int { 2 * entryRecords }
-    /// How long a restart of credits waits for the confirmation of what is in flight. Some tests do not wait.
-    package var creditRestartWait = MonotonicTime.Span.seconds(1)
     /// Number of snapshot bytes in one frame.
     package var snapshotChunkBytes = 512 << 10
     /// The maximum size of old entries in one reply to a peer. The first entry may exceed it.

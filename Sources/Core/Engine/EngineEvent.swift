@@ -66,6 +66,10 @@ package struct EngineEvent: Sendable {
         case fence = "fence_changed"
         case bootstrapWaiting = "bootstrap_waiting"
         case unsafeRecovery = "unsafe_recovery"
+        case epochBegins = "epoch_begins"
+        case directoryRecalled = "directory_recalled"
+        case replicaBarred = "replica_barred"
+        case oldImage = "disk_copied_back"
         case stateMismatch = "state_mismatch"
         case peerStateMismatch = "peer_state_mismatch"
         // The disk
@@ -148,6 +152,10 @@ package struct EngineEvent: Sendable {
             case .fence: (.notice, "the replica's fence has changed")
             case .bootstrapWaiting: (.warning, "shards on new disks wait for all their nodes")
             case .unsafeRecovery: (.error, "unsafe recovery: this replica is now the only member")
+            case .epochBegins: (.warning, "a recovery has begun a new epoch")
+            case .directoryRecalled: (.warning, "the directory takes back lost changes from the shards")
+            case .replicaBarred: (.error, "this disk knows entries that the shard has lost, so it gets no replica")
+            case .oldImage: (.error, "this disk is an old image; not voting until it has caught up")
             case .stateMismatch: (.error, "two replicas hold different states")
             case .peerStateMismatch: (.error, "a peer holds a different state")
             case .diskFull: (.error, "disk full, no new work is accepted; free space or move the node")

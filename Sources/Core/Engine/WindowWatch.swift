@@ -73,7 +73,7 @@ final class WindowWatch {
         let windows = directory.ledger.windows
         let unsettled = Int(windows.open.rawValue - windows.settled.rawValue)
         if unsettled <= Limits.unsettledWindows / 2 { hasReportedBacklog = false }
-        guard unsettled == Limits.unsettledWindows, !hasReportedBacklog else { return }
+        guard unsettled >= Limits.unsettledWindows, !hasReportedBacklog else { return }
         hasReportedBacklog = true
         engine.emit(
             .settlementBacklog,
@@ -89,7 +89,7 @@ final class WindowWatch {
                 guard !before.contains(credits) else { continue }
                 engine.emit(
                     .creditsHalted, of: shard.shard,
-                    ["missing": credits.text, "action": "suanpan cluster recover --credits"])
+                    ["missing": credits.text, "action": "suanpan cluster recover --copied-back"])
             }
         }
     }

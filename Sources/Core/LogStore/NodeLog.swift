@@ -26,7 +26,7 @@ import Raft
 package struct NodeLog {
     /// The version in the headers of all files. It changes with every format in the directory, also with
     /// `EntryHeader.schema`. Write batches have their own version.
-    package static let formatVersion: UInt32 = 8
+    package static let formatVersion: UInt32 = 9
 
     /// Limits and sizes. Tests use smaller ones.
     package struct Options: Hashable, Sendable {
@@ -95,6 +95,8 @@ package struct NodeLog {
     package var syncedThrough: LogSequence { batches.durableThrough }
     /// The address of the next batch.
     package var lastAddress: LogAddress { active.address }
+    /// The end of the last durable batch. On one disk it never goes back, unless the disk is damaged.
+    package var syncedAddress: LogAddress { batches.synced }
     /// Whether the disk has too little space for new work.
     package var isDiskFull: Bool { space.isFull }
 

@@ -43,7 +43,8 @@ extension RaftReplica {
     /// have the change, and then the others cannot elect anybody else.
     var mayCampaign: Bool {
         let isLeaving = memberships.currentIndex > commit && memberships.committed.isVoter(me)
-        return (memberships.current.isVoter(me) || isLeaving) && fence.isEmpty && syncAge <= Limits.leaderSyncWarning
+        return (memberships.current.isVoter(me) || isLeaving) && fence.isEmpty && !awaitsRecovery
+            && syncAge <= Limits.leaderSyncWarning
     }
 
     private var mayVote: Bool { fence.isDisjoint(with: [.noVote, .quarantined]) }

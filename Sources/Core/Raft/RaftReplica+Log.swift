@@ -101,7 +101,8 @@ extension RaftReplica {
     }
 
     private mutating func contradictsCommitted(_ index: LogIndex, _ term: Term, _ effects: inout [RaftEffect]) -> Bool {
-        guard let known = log.term(at: index), known != term else { return false }
+        // Terms never fall along a log. This also finds a contradiction before the log's start.
+        guard log.term(at: index).map({ $0 != term }) ?? (term > log.startTerm) else { return false }
         halt(.committedConflict(index), &effects)
         return true
     }

@@ -33,6 +33,15 @@ import ClearingModel
 //
 // Every run has another nonce, so that the grant for an earlier run does not end this recovery.
 extension RaftReplica {
+    /// The disk is older than it was, so it may have lost promises. The replica is recovering from now on.
+    package mutating func distrustDisk(_ effects: inout [RaftEffect]) {
+        guard halted == nil else { return }
+        if role != .follower { becomeFollower(term: term, leader: nil, &effects) }
+        votesWaitingForDisk.removeAll()
+        fence.insert(.noVote)
+        finish(&effects)
+    }
+
     /// The leader forgets the acknowledgements of a recovering follower, and finds out again where the logs agree.
     mutating func noteRecovery(_ nonce: RaftMessage.RecoveryNonce, _ position: Int) {
         let isNew = followers[position].recovery?.nonce != nonce

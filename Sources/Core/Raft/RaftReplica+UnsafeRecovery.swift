@@ -2,33 +2,51 @@ import ClearingModel
 
 // Unsafe recovery lets a group continue when its quorum is lost for ever. This breaks a guarantee of Raft: entries that
 // only the lost replicas had are gone, although they may have been acknowledged. Only an operator can decide that.
+//
+// It begins an epoch, whose terms are above all earlier ones. The operator chooses one replica. The others may still
+// name each other as voters, so none of them campaigns until its log has an entry of that epoch.
 extension RaftReplica {
-    package enum RecoveryRefusal: String, Error, Sendable {
-        case hasLeader = "the shard has a leader"
-        case halted = "this replica is halted: its log contradicts what was committed"
-        case damaged = "this replica's log or state is damaged"
-        case empty = "this replica has no entries"
-        case notMember = "this replica does not belong to the shard"
+    /// Whether the group has lost its quorum, and this log has nothing of what came afterwards.
+    package var awaitsRecovery: Bool { log.lastTerm.epoch < lostIn }
+
+    /// Whether a group could go on from this replica. `.noVote` protects only promises to replicas that are lost then.
+    package var isRecoverable: Bool { halted == nil && fence.subtracting(.noVote).isEmpty }
+
+    package var mayGoOnAlone: Bool { awaitsRecovery && lostIn == term.epoch && leader == nil && isRecoverable }
+
+    /// Takes committed entries from a backup, in place of what contradicts them. They must follow the commit index.
+    package mutating func restore(_ entries: [RaftEntry], _ effects: inout [RaftEffect]) {
+        guard mayGoOnAlone, let first = entries.first, let last = entries.last, first.index == commit.next,
+            first.term >= log.term(at: commit) ?? .zero, last.term.epoch < lostIn
+        else { return }
+        let new = Array(entries.drop { log.term(at: $0.index) == $0.term })
+        if let from = new.first?.index {
+            if from <= log.lastIndex { truncate(from: from, &effects) }
+            guard append(new, &effects) else { return }
+        }
+        commit(through: last.index, &effects)
+        finish(&effects)
     }
 
-    /// Makes this replica the only voter and the leader, without any other vote. `learners` are the new replicas of the
-    /// lost nodes: each node has to come back with exactly this incarnation. Older ones are ignored for ever.
+    /// Leaves the terms of earlier epochs. Call it after each start too.
+    package mutating func enter(_ epoch: Epoch, lostIn: Epoch, _ effects: inout [RaftEffect]) {
+        self.lostIn = lostIn
+        guard halted == nil, term.epoch < epoch else { return }
+        becomeFollower(term: .start(of: epoch), leader: nil, &effects)
+        finish(&effects)
+    }
+
+    /// Makes this replica the only member and the leader, without any other vote. The new membership is an ordinary log
+    /// entry in a new term, so it is still in force after a restart.
     ///
-    /// The new membership is an ordinary log entry in a new term, so it is still in force after a restart.
-    package mutating func recoverUnsafely(learners: [ReplicaID], _ effects: inout [RaftEffect]) -> RecoveryRefusal? {
-        if halted != nil { return .halted }
-        if leaderIsLive { return .hasLeader }
-        // `.noVote` protects only promises to replicas that are lost now.
-        if !fence.subtracting(.noVote).isEmpty { return .damaged }
-        // An empty log is complete if the group never decided anything. With `.noVote`, the disk may replace a lost
-        // one.
-        if log.lastIndex == .zero, fence.contains(.noVote) { return .empty }
-        // A learner is enough: it may be the only replica left, and may have the whole log.
-        guard memberships.current.contains(me) else { return .notMember }
+    /// - Returns: false if nothing was changed: the group was not lost in this epoch, it has gone on already, or this
+    ///   replica is damaged.
+    package mutating func recoverUnsafely(_ effects: inout [RaftEffect]) -> Bool {
+        guard mayGoOnAlone else { return false }
         fence.remove(.noVote)
         becomeCandidate(transfer: false, &effects)
-        appendOwn(.configuration, Membership(voters: [me], learners: learners).encoded(), &effects)
+        appendOwn(.configuration, Membership(voters: [me]).encoded(), &effects)
         finish(&effects)
-        return nil
+        return true
     }
 }

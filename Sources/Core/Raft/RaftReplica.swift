@@ -85,6 +85,8 @@ package struct RaftReplica: Sendable {
     let isOnNewDisk: Bool
     var bootstrap: Bootstrap
     package internal(set) var halted: HaltReason?
+    /// The last epoch at whose start the group had lost its quorum; see RaftReplica+UnsafeRecovery.swift.
+    var lostIn = Epoch.zero
     /// The newest known incarnation of every node.
     var incarnations: [ReplicaID] = []
 

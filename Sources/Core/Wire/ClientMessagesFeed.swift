@@ -35,16 +35,19 @@ public struct Subscribe: ClientMessage, Hashable {
     public var cluster: ClusterID
     /// The cursor: the first payment that the subscriber has not been notified of.
     public var next: Ordinal
+    /// The epoch of the frame that had this cursor.
+    public var epoch: Epoch
 
     public init(
         shard: ShardID, filter: FeedFilter = .results, participant: ParticipantID = .none, cluster: ClusterID,
-        next: Ordinal = Subscribe.now
+        next: Ordinal = Subscribe.now, epoch: Epoch = .zero
     ) {
         self.shard = shard
         self.filter = filter
         self.participant = participant
         self.cluster = cluster
         self.next = next
+        self.epoch = epoch
     }
 
     public static let blank = Subscribe(shard: .directory, cluster: .blank)
@@ -59,6 +62,7 @@ public struct Subscribe: ClientMessage, Hashable {
         try coder.field(&cluster)
         try coder.field(&next)
         try coder.check(next == Self.now || next.rawValue <= Ordinal.count, "subscription cursor", next.rawValue)
+        try coder.field(&epoch)
     }
 }
 
@@ -83,8 +87,12 @@ public struct FeedFrame {
     public let shard: ShardID
     /// Payments below `next` may be missing, because the cluster no longer keeps their day.
     public let isExpired: Bool
+    /// The shard has lost payments that earlier frames had: those with a later ledger time than this. The cursor has
+    /// gone back, and the lines follow this time. `nil` = nothing was lost.
+    public let lostAfter: WallTime?
     /// The cursor after this frame.
     public let next: Ordinal
+    public let epoch: Epoch
     public let count: Int
     /// `count` × 160 bytes. They are valid as long as the bytes of the frame.
     public let bytes: UnsafeRawBufferPointer
@@ -93,12 +101,16 @@ public struct FeedFrame {
         var reader = WireReader(body)
         let shard: ShardID = try reader.id()
         let status = try reader.u16()
-        guard status <= 1 else { throw .invalid(field: "feed status", value: UInt64(status)) }
-        let count = try reader.count("feed lines", atMost: maximumLines)
-        let next: Ordinal = try reader.id()
+        guard status <= 3 else { throw .invalid(field: "feed status", value: UInt64(status)) }
+        let count = Int(try reader.u16())
+        guard count <= maximumLines else { throw .invalid(field: "feed lines", value: UInt64(count)) }
+        let (epoch, next): (Epoch, Ordinal) = (try reader.id(), try reader.id())
+        let lostAfter = status & 2 == 0 ? nil : WallTime(try reader.u64())
         let bytes = try reader.raw(count * FeedLine.size)
         try reader.expectEnd()
-        return FeedFrame(shard: shard, isExpired: status == 1, next: next, count: count, bytes: bytes)
+        return FeedFrame(
+            shard: shard, isExpired: status & 1 != 0, lostAfter: lostAfter, next: next, epoch: epoch, count: count,
+            bytes: bytes)
     }
 
     /// Copies of the lines.
@@ -113,16 +125,18 @@ public struct FeedFrame {
     /// Appends a frame with these lines.
     /// - Precondition: `lines` has at most `maximumLines` whole lines.
     public static func encode(
-        request: UInt64, shard: ShardID, isExpired: Bool = false, next: Ordinal, lines: [UInt8],
-        into writer: inout WireWriter
+        request: UInt64, shard: ShardID, isExpired: Bool = false, lostAfter: WallTime? = nil, next: Ordinal,
+        epoch: Epoch = .zero, lines: [UInt8], into writer: inout WireWriter
     ) {
         let (count, rest) = lines.count.quotientAndRemainder(dividingBy: FeedLine.size)
         precondition(rest == 0 && count <= maximumLines, "a frame has up to 2,048 whole lines")
         writer.frame(.feed, request: request) { frame in
             frame.id(shard)
-            frame.u16(isExpired ? 1 : 0)
-            frame.u32(UInt32(count))
+            frame.u16((isExpired ? 1 : 0) | (lostAfter == nil ? 0 : 2))
+            frame.u16(UInt16(count))
+            frame.id(epoch)
             frame.id(next)
+            if let lostAfter { frame.id(lostAfter) }
             lines.withUnsafeBytes { frame.raw($0) }
         }
     }

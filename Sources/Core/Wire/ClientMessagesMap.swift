@@ -6,7 +6,7 @@ extension ClusterMap: WireStruct {
 
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&number)
-        try coder.check(number > 0, "map number", number)
+        try coder.check(number > 0 && number >> 53 == 0, "map number", number)
         try coder.field(&founding)
         try coder.field(&edits)
         try coder.field(&deadAfterSeconds)
@@ -20,6 +20,31 @@ extension ClusterMap: WireStruct {
         for position in firstPlacements.indices { firstPlacements[position].shard = ShardID(UInt16(position)) }
         try coder.list(&incarnations, countAs: UInt16.self, "incarnations", atMost: Limits.maximumNodeIDs)
         try coder.ids(&leaving, countAs: UInt16.self, "leaving nodes", atMost: Limits.maximumNodes)
+        guard epoch > .zero else { return }
+        try coder.field(&recovery)
+        try coder.list(&survivors, countAs: UInt16.self, "survivors", atMost: Limits.maximumNodes)
+        try coder.list(&losses, countAs: UInt16.self, "losses", atMost: Int(UInt16.max))
+    }
+}
+
+extension ClusterMap.Survivor: WireStruct {
+    public static let blank = Self(.blank, since: .zero)
+
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&replica)
+        try coder.field(&since)
+    }
+}
+
+extension ClusterMap.Loss: WireStruct {
+    public static let blank = Self(.directory, in: .zero, kept: .zero)
+
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&shard)
+        try coder.field(&epoch)
+        try coder.field(&kept)
+        try coder.field(&certain)
+        try coder.field(&certainAt)
     }
 }
 

@@ -2,14 +2,16 @@ import ClearingModel
 
 /// An operation on the settlement windows. It takes effect when the directory has committed it.
 ///
-/// 16 bytes: a tag (32), a window (32), and the digest or the seconds (64).
+/// 16 bytes: a tag (16), an epoch (16), a window (32), and the digest or the seconds (64).
 public enum WindowOperation: Hashable, Sendable {
     /// Opens this window. It must be the one after the open window.
     case cutOff(WindowID)
     /// The central bank has booked this window. It must be the one after the last settled window, and not open.
     ///
     /// `digest` names what was booked: it is a hash of the reports of all shards (docs/reference/entries.md, "Hashes").
-    case settled(WindowID, digest: UInt64)
+    /// `epoch` is that of these reports. The first settlement of an epoch after a loss may skip windows: it is the
+    /// difference, and settles all windows up to this one.
+    case settled(WindowID, digest: UInt64, epoch: Epoch = .zero)
     /// The leader of the directory cuts off by itself: at midnight of the calendar, and then every so many seconds.
     /// 0 = only by hand.
     case schedule(seconds: UInt32)
@@ -17,25 +19,26 @@ public enum WindowOperation: Hashable, Sendable {
 
 extension WindowOperation: WireValue {
     public func encode(into writer: inout WireWriter) {
-        let (tag, window, value): (UInt32, WindowID, UInt64) =
+        let (tag, epoch, window, value): (UInt16, Epoch, WindowID, UInt64) =
             switch self {
-            case .cutOff(let window): (1, window, 0)
-            case .settled(let window, let digest): (2, window, digest)
-            case .schedule(let seconds): (3, .zero, UInt64(seconds))
+            case .cutOff(let window): (1, .zero, window, 0)
+            case .settled(let window, let digest, let epoch): (2, epoch, window, digest)
+            case .schedule(let seconds): (3, .zero, .zero, UInt64(seconds))
             }
-        writer.u32(tag)
+        writer.u16(tag)
+        writer.id(epoch)
         writer.id(window)
         writer.u64(value)
     }
 
     public init(decoding reader: inout WireReader) throws(WireError) {
-        let tag = try reader.u32()
-        let window: WindowID = try reader.id()
+        let tag = try reader.u16()
+        let (epoch, window): (Epoch, WindowID) = (try reader.id(), try reader.id())
         let value = try reader.u64()
-        switch tag {
-        case 1 where window > .zero && value == 0: self = .cutOff(window)
-        case 2 where window > .zero: self = .settled(window, digest: value)
-        case 3 where window == .zero && value <= 86_400: self = .schedule(seconds: UInt32(value))
+        switch (tag, epoch) {
+        case (1, .zero) where window > .zero && value == 0: self = .cutOff(window)
+        case (2, _) where window > .zero: self = .settled(window, digest: value, epoch: epoch)
+        case (3, .zero) where window == .zero && value <= 86_400: self = .schedule(seconds: UInt32(value))
         default: throw .invalid(field: "window operation", value: UInt64(tag))
         }
     }
@@ -82,6 +85,8 @@ public struct WindowReply: ClientMessage, Hashable {
         case backlog = 2
         /// The window was settled with another digest.
         case otherDigest = 3
+        /// The reports are of another epoch than the directory's. Begin anew.
+        case otherEpoch = 4
     }
 
     public var result: Result
@@ -91,6 +96,9 @@ public struct WindowReply: ClientMessage, Hashable {
     public var scheduleSeconds: UInt32
     /// The ledger time of the last cut-off; 0 = there was none.
     public var cutOffAt: WallTime
+    /// The directory's epoch, and that of the last settlement. While they differ, the next settlement is a difference.
+    public var epoch = Epoch.zero
+    public var settledEpoch = Epoch.zero
 
     public init(
         _ result: Result, windows: WindowState, digest: UInt64, scheduleSeconds: UInt32, cutOffAt: WallTime
@@ -112,6 +120,8 @@ public struct WindowReply: ClientMessage, Hashable {
         try coder.field(&digest)
         try coder.field(&scheduleSeconds)
         try coder.field(&cutOffAt)
+        try coder.field(&epoch)
+        try coder.field(&settledEpoch)
     }
 }
 
@@ -170,8 +180,12 @@ public struct ReportRequest: Request, Hashable {
     public var window: WindowID
     /// Rows up to this participant were on earlier pages; 0 = the first page.
     public var after: ParticipantID
+    /// Whether the rows are the sums of all windows up to this one. Such a row has only a net position, as debits or as
+    /// credits, and a due. A shard has them only from the last window on that it has settled.
+    public var isCumulative: Bool
 
-    public init(shard: ShardID, window: WindowID, after: ParticipantID = .none) {
+    public init(shard: ShardID, window: WindowID, after: ParticipantID = .none, isCumulative: Bool = false) {
+        self.isCumulative = isCumulative
         self.shard = shard
         self.window = window
         self.after = after
@@ -183,7 +197,8 @@ public struct ReportRequest: Request, Hashable {
     public static let blank = ReportRequest(shard: .directory, window: .zero)
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&shard)
-        try coder.zeros(2, "report padding")
+        try coder.field(&isCumulative, "cumulative report")
+        try coder.zeros(1, "report padding")
         try coder.field(&window)
         try coder.field(&after)
     }
@@ -212,6 +227,10 @@ public struct ReportReply: ClientMessage, Hashable {
     /// The ordinal of the shard's next record. All outcomes of closed windows come before it. Only operators and
     /// regulators get it; others get 0.
     public var next = Ordinal(0)
+    /// The shard's epoch, and the window that was open when it began; 0 in epoch 0. The corrections after a loss are in
+    /// windows up to the highest such one of all shards.
+    public var epoch = Epoch.zero
+    public var epochWindow = WindowID.zero
     /// The shards whose credits are missing, so that the first window that is not closed cannot close.
     public var waitsFor: [ShardID]
     /// The hash of the whole report, also if this is only a page of it.
@@ -241,6 +260,8 @@ public struct ReportReply: ClientMessage, Hashable {
         try coder.field(&windows.settled)
         try coder.field(&closed)
         try coder.field(&next)
+        try coder.field(&epoch)
+        try coder.field(&epochWindow)
         try coder.ids(&waitsFor, "missing shards", atMost: Limits.maximumShards)
         try coder.field(&hash)
         try coder.list(&rows, "settlement rows", atMost: Self.maximumRows)

@@ -39,6 +39,12 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case censusReply = 44
     case node = 45
     case nodeReply = 46
+    case recovery = 47
+    case recoveryReply = 48
+    case backup = 49
+    case backupReply = 50
+    case restore = 51
+    case restoreReply = 52
     // Between nodes
     case raft = 64
     case creditBatch = 65
@@ -60,13 +66,15 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case admission = 82
     case nodeReport = 83
     case removal = 84
+    case recallRequest = 85
+    case recallReply = 86
 }
 
 /// The first 16 bytes of every frame: length of the whole frame (32), type (8), protocol version (8), zero (16),
 /// request id (64). A reply has the request id of its request.
 public struct FrameHeader: Hashable, Sendable {
     public static let size = 16
-    public static let version: UInt8 = 5
+    public static let version: UInt8 = 6
 
     public var length: Int
     public var type: FrameType

@@ -30,6 +30,8 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var blockers: [Blocker]?
         /// Number of ordinals whose runs this replica lacks or has found damaged. `nil` = it is whole.
         public var missingRunRecords: UInt64?
+        /// The ledger's running hash after `applied`, in hexadecimal digits. `nil` = it has none.
+        public var runningHash: String?
 
         public var isLeader: Bool { role == "leader" }
 

@@ -36,6 +36,7 @@ public enum Senders: Hashable, Sendable {
     /// Every certificate of the cluster. The reply may still depend on the sender.
     case anybody
     case operators
+    case backups
     case operatorsAndSettlementAgents
     case overseers
     case overseersAndParticipant(ParticipantID)

@@ -103,7 +103,7 @@ extension FairScheduler {
         private static let handshakeBit: UInt64 = 1 << 63
 
         static let node = Account(rawValue: 1)
-        /// All operators together, and all regulators together.
+        /// All operators together, and all regulators and backups together.
         private static let (operators, regulators) = (Account(rawValue: 2), Account(rawValue: 3))
 
         /// A connection whose TLS handshake is not complete, so only its address is known.
@@ -120,7 +120,7 @@ extension FairScheduler {
             switch authority.account {
             case .node: self = .node
             case .participant(let id): self.init(rawValue: 16 + UInt64(id.rawValue))
-            case .regulator: self = .regulators
+            case .regulator, .backup: self = .regulators
             default: self = .operators
             }
         }

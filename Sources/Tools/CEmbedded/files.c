@@ -69,6 +69,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/oversight/trace.sql"
     NEXT("oversight/views/spark.sql")
 #embed "../../../cluster/oversight/views/spark.sql"
+    NEXT("scenarios/all-cities-lost.yaml")
+#embed "../../../cluster/scenarios/all-cities-lost.yaml"
     NEXT("scenarios/all-nodes-killed.yaml")
 #embed "../../../cluster/scenarios/all-nodes-killed.yaml"
     NEXT("scenarios/asymmetric-partition.yaml")
@@ -173,6 +175,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/rolling-restart-under-load.yaml"
     NEXT("scenarios/three-disks-replaced.yaml")
 #embed "../../../cluster/scenarios/three-disks-replaced.yaml"
+    NEXT("scenarios/two-disks-lost.yaml")
+#embed "../../../cluster/scenarios/two-disks-lost.yaml"
     NEXT("systemd/suanpan-gateway.service")
 #embed "../../../cluster/systemd/suanpan-gateway.service"
     NEXT("systemd/suanpan-node@.service")

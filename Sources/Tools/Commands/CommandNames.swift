@@ -17,6 +17,7 @@ enum CommandNames {
             guard let next = commands.first(where: { $0.name == word }) else {
                 // An id is an argument of the default subcommand, as in 'suanpan payment 17-1-20261123-42'.
                 if command.defaultSubcommand != nil, word.first?.isNumber == true { return }
+                if command.defaultSubcommand == BackupRun.self { return }
                 throw FlagError("unknown command '\(word)' of '\(path)'\(advice(word, commands))")
             }
             command = next

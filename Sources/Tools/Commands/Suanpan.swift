@@ -22,7 +22,9 @@ struct Suanpan: ParsableCommand {
         groupedSubcommands: [
             CommandGroup(
                 name: "Cluster",
-                subcommands: [ClusterCommand.self, NodeCommand.self, GatewayCommand.self, ConsoleCommand.self]),
+                subcommands: [
+                    ClusterCommand.self, NodeCommand.self, GatewayCommand.self, BackupCommand.self, ConsoleCommand.self,
+                ]),
             CommandGroup(
                 name: "Payment",
                 subcommands: [

@@ -32,7 +32,7 @@ package enum Fault: Codable, Hashable, Sendable {
     case gateway(Int)
     /// The gateways' senders begin the next business day. The operator opens it only when the fault is over.
     case day
-    /// One new node joins in each of these cities. They get the next numbers. This and the next two are no failures,
+    /// One new node joins in each of these cities. They get the next numbers. This and the next three are no failures,
     /// but an operator's commands. Each ends by itself, when no replica moves any more.
     ///
     /// - Parameter rebalance: whether replicas move to them at once. Otherwise they are spares.
@@ -41,6 +41,10 @@ package enum Fault: Codable, Hashable, Sendable {
     case decommission(Target)
     /// Replicas move from the fullest nodes to others.
     case rebalance
+    /// An operator recovers the shards that have lost their quorum, and confirms the difference at the central bank.
+    ///
+    /// - Parameter fromBackup: whether the run makes a backup from its start, and the recovery uses it.
+    case recover(fromBackup: Bool)
 
     /// Where a link fault has an effect.
     package enum Links: Codable, Hashable, Sendable {
@@ -82,7 +86,7 @@ package enum Fault: Codable, Hashable, Sendable {
     package enum Kind: String, CaseIterable, Codable, CodingKeyRepresentable, Sendable {
         case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe, bank, centralBank, gateway, day
         case addNode = "add-node"
-        case decommission, rebalance
+        case decommission, rebalance, recover
 
         /// What the fault breaks. Two faults of the same part and the same nodes contradict each other.
         package var part: Part {
@@ -92,7 +96,7 @@ package enum Fault: Codable, Hashable, Sendable {
             case .disk: .disk
             case .clock: .clock
             case .bank, .centralBank, .gateway, .day: .participant
-            case .addNode, .decommission, .rebalance: .map
+            case .addNode, .decommission, .rebalance, .recover: .map
             }
         }
 
@@ -144,6 +148,7 @@ package enum Fault: Codable, Hashable, Sendable {
         case .addNode: (.addNode, .cluster)
         case .decommission(let target): (.decommission, .nodes(target))
         case .rebalance: (.rebalance, .cluster)
+        case .recover: (.recover, .cluster)
         }
     }
 
@@ -169,7 +174,7 @@ package enum Fault: Codable, Hashable, Sendable {
         case .restart(let target): .restart(try new(target))
         case .wipe(let target): .wipe(try new(target))
         case .decommission(let target): .decommission(try new(target))
-        case .bank, .centralBank, .gateway, .day, .addNode, .rebalance: self
+        case .bank, .centralBank, .gateway, .day, .addNode, .rebalance, .recover: self
         }
     }
 

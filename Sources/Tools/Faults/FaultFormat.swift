@@ -53,6 +53,7 @@ struct FaultFormat {
         case .rebalance:
             _ = try value.choice("rebalance", of: ["all"])
             return .rebalance
+        case .recover: return .recover(fromBackup: try value.choice("recover", of: ["replicas", "backup"]) == "backup")
         }
     }
 
@@ -244,6 +245,7 @@ extension FaultFormat {
             let list = cities.count == 1 ? Node(cities[0]) : Node(cities.map { Node($0) }, .implicit, .flow)
             return [.init(name, rebalance ? list : Node(line: [.init("city", list), .init("rebalance", false)]))]
         case .rebalance: return [.init(name, "all")]
+        case .recover(let fromBackup): return [.init(name, fromBackup ? "backup" : "replicas")]
         case .partition(let links), .reset(let links):
             let fields = fields(of: links)
             return [.init(name, fields[0].key == "node" ? fields[0].value! : Node(line: fields)), end]

@@ -168,7 +168,12 @@ extension Scenario {
     }
 
     /// Whether a step adds, decommissions or rebalances nodes.
-    package var changesNodes: Bool { steps.contains { $0.fault.kind.part == .map } }
+    package var changesNodes: Bool { steps.contains { $0.fault.kind.part == .map && $0.fault.kind != .recover } }
+
+    /// Whether it recovers from a disaster, and so may lose acknowledged payments.
+    package var acceptsLoss: Bool { steps.contains { $0.fault.kind == .recover } }
+
+    package var hasBackup: Bool { steps.contains { $0.fault == .recover(fromBackup: true) } }
 
     /// The cities of the nodes that its steps add, in the order of their numbers. These follow those of `cluster`.
     package var addedCities: [String] {

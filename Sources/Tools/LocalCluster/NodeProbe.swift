@@ -20,10 +20,13 @@ package struct NodeProbe: Sendable {
 
     private let cluster: ClusterID
     private let credentials: TLSCredentials
+    private let certificates: Certificates
+    private let holder: String
 
-    package init(_ workspace: Workspace) throws {
+    package init(_ workspace: Workspace, as holder: String = "operator") throws {
+        (certificates, self.holder) = (workspace.certificates, holder)
         cluster = try workspace.topology().cluster
-        credentials = try Access.identity("operator", workspace).credentials
+        credentials = try Access.identity(holder, workspace).credentials
     }
 
     /// Says whether the node's disk is empty. Changes nothing.
@@ -32,15 +35,37 @@ package struct NodeProbe: Sendable {
     }
 
     func send(_ request: FoundRequest, to node: TopologyNode) async throws(Failure) -> FoundReply {
+        try await send(request, to: node, timeout: .seconds(request.step == .inspect ? 2 : 10))
+    }
+
+    package func send<R: Request>(
+        _ request: R, to node: TopologyNode, timeout: Duration = .seconds(2)
+    ) async throws(Failure) -> R.Reply {
         do {
             return try await request.sendOnce(
-                to: node.address, port: Int(node.port), node: node.id, of: cluster, credentials,
-                timeout: .seconds(request.step == .inspect ? 2 : 10))
+                to: node.address, port: Int(node.port), node: node.id, of: cluster, credentials, timeout: timeout)
         } catch {
             let reason = if case .refused(let refusal) = error { refusal.message } else { "\(error)" }
             throw error.isTransient
                 ? .unreachable("node \(node.id) does not reply: \(reason)")
                 : .refused("node \(node.id) cannot be used: \(reason)")
+        }
+    }
+
+    /// For many requests: they share one connection.
+    package func call<R: Request>(_ request: R, to node: TopologyNode) async -> Result<R.Reply, Failure> {
+        let key = NodeConnection.Key(
+            certificates: certificates, cluster: cluster, host: node.address, port: node.port, node: node.id,
+            holder: holder)
+        do {
+            return .success(try await key.send(request, within: .seconds(30), retries: false))
+        } catch {
+            switch error {
+            case .refused(let refusal) where refusal.code.isTransient && refusal.code != .diskFull: fallthrough
+            case .unreachable, .lost, .timeout:
+                return .failure(.unreachable("node \(node.id) does not reply: \(error)"))
+            case .certificate, .refused: return .failure(.refused("node \(node.id) cannot be used: \(error)"))
+            }
         }
     }
 }

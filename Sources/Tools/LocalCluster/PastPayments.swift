@@ -26,7 +26,10 @@ extension SuanpanClient {
         // The first batch of a subscription from now on says where the shard's log ends.
         var ends: [ShardID: Ordinal] = [:]
         try await read(events(of: participant, filter: filter), from: shards, in: workspace) { batch in
-            if let batch, ends[batch.shard] == nil { ends[batch.shard] = batch.cursor[batch.shard] }
+            if let batch, ends[batch.shard] == nil {
+                ends[batch.shard] = batch.cursor[batch.shard]
+                cursor.set(batch.shard, to: cursor[batch.shard], in: batch.cursor.epoch(of: batch.shard))
+            }
             return shards.allSatisfy { ends[$0] != nil }
         }
         var grace: ContinuousClock.Instant?
@@ -37,6 +40,8 @@ extension SuanpanClient {
                 Terminal.note("reading the payments that the cluster keeps: \(read * 100 / max(all, 1))%")
                 return false
             }
+            guard !shards.contains(batch.shard) || batch.cursor.epoch(of: batch.shard) == cursor.epoch(of: batch.shard)
+            else { throw LaunchError.failed("the cluster was recovered from a loss meanwhile: repeat the command") }
             collect(&collected, batch.events)
             (isExpired, cursor) = (isExpired || batch.mayHaveGaps, batch.cursor)
             let isAtEnd = shards.allSatisfy { cursor[$0] >= ends[$0]! }
@@ -50,7 +55,8 @@ extension SuanpanClient {
 
     /// Passes each batch to `isDone`, and `nil` every three seconds, until it returns `true`.
     private func read(
-        _ stream: EventStream, from shards: [ShardID], in workspace: Workspace, until isDone: (EventBatch?) -> Bool
+        _ stream: EventStream, from shards: [ShardID], in workspace: Workspace,
+        until isDone: (EventBatch?) throws -> Bool
     ) async throws {
         // A node that serves a subscription sends a batch every second.
         var silent = Set(shards)
@@ -66,7 +72,7 @@ extension SuanpanClient {
                 }
                 silent = Set(shards)
             }
-            if isDone(batch) { return }
+            if try isDone(batch) { return }
         }
         throw CancellationError()
     }

@@ -58,6 +58,14 @@ extension SuanpanClient {
         return try Settlement(window, reports: reports, cluster: topology.cluster)
     }
 
+    /// Like `Settlement.precedesLoss`, without reading the reports.
+    package func precedesLoss(_ window: WindowID) async throws -> Bool {
+        for shard in clearingShards where try await window <= report(of: shard, window: .zero).epochWindow {
+            return true
+        }
+        return false
+    }
+
     /// Throws an error if the window was not cut off yet.
     package func requireCutOff(_ window: WindowID, in workspace: Workspace) async throws {
         let open = try await windows().open

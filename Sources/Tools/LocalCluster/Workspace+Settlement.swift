@@ -1,4 +1,5 @@
 import ClearingModel
+import Settlement
 import Wire
 
 /// No node can know why a closed window cannot be settled. Only the command that tries it does, and it leaves a note
@@ -16,6 +17,9 @@ extension Workspace {
 
     /// - Parameter settled: the last settled window.
     func settlementRefusal(after settled: UInt32) -> Blocker? {
+        if (try? centralBank())?.awaitsDifference == true {
+            return Blocker(.settlementRefused, "the difference after the loss is not booked", do: "suanpan settle")
+        }
         let lines = FileStore.read(settlementRefusalFile)?.split(separator: "\n") ?? []
         guard let window = lines.first.flatMap({ UInt32($0) }), window > settled else { return nil }
         return Blocker(

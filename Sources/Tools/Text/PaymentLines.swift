@@ -91,6 +91,19 @@ package struct PaymentLines: Sendable {
         append("\"}\n")
     }
 
+    /// Appends the news that a shard has lost the payments that it had decided after a time.
+    ///
+    /// - Parameter cursor: with one, the line is JSON.
+    package mutating func appendLoss(of shard: ShardID, after time: WallTime, cursor: String?) {
+        if let cursor {
+            append("{\"lostAfter\": \(time.rawValue), \"shard\": \(shard), \"cursor\": \"\(cursor)\"}\n")
+        } else {
+            append(
+                "LOST: shard \(shard) has lost the payments that you have seen after \(time.date) \(time.timeOfDay). ")
+            append("Those that are sent again come as new ones\n")
+        }
+    }
+
     /// Fields as a part of a JSON object. The values are names from this program, so nothing needs to be escaped.
     private static func fields(_ fields: KeyValuePairs<String, String?>) -> [UInt8] {
         let texts = fields.map { name, value in "\"\(name)\": " + (value.map { "\"\($0)\"" } ?? "null") }

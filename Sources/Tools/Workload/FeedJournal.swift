@@ -4,6 +4,9 @@ import Synchronization
 import Wire
 
 /// Writes the notifications of subscribers to a journal. An audit compares it with the log.
+///
+/// A line `{"lostAfter":TIME,"shard":3,"subscriber":1}` takes back the earlier lines of this subscriber and shard that
+/// have a later ledger time.
 package final class FeedJournal: Sendable {
     private struct State {
         let file: LineFile
@@ -17,14 +20,19 @@ package final class FeedJournal: Sendable {
     /// The number of lines so far.
     package var lines: UInt64 { state.withLock { $0.lines } }
 
-    /// - Parameter participants: those whom the subscription covers.
-    package func receive(_ part: FeedPart, for participants: Set<ParticipantID>) {
+    /// - Parameters:
+    ///   - subscriber: a number for each subscription.
+    ///   - participants: those whom the subscription covers.
+    package func receive(_ part: FeedPart, at subscriber: Int = 0, for participants: Set<ParticipantID>) {
         state.withLock { state in
             let file = state.file
+            if let time = part.lostAfter?.rawValue {
+                file.buffer += "{\"lostAfter\":\(time),\"shard\":\(part.shard),\"subscriber\":\(subscriber)}\n".utf8
+            }
             for line in part.lines {
                 state.format.append(
                     line.payment.id, .decided(line.decision), shard: part.shard, roles: line.role(of: participants),
-                    to: &file.buffer)
+                    subscriber: subscriber, to: &file.buffer)
                 file.lineEnded()
             }
             state.lines += UInt64(part.lines.count)

@@ -131,6 +131,7 @@ final class KeptJournal {
 /// nothing was decided. Without a decision, the fields after `shard` are 0. A duplicate has those of the original.
 ///
 /// A payment that a subscriber was notified of also has the field `roles`: what its participants are in the payment.
+/// All but the first subscriber add their number, as `subscriber`.
 struct JournalFormat {
     private var ids = IDWriter()
     private let outcomes = (0...UInt8.max).map { Array((Outcome(rawValue: $0)?.name ?? "other").utf8) }
@@ -139,7 +140,8 @@ struct JournalFormat {
     private let conflict = Array("idConflict".utf8)
 
     mutating func append(
-        _ id: TransactionID, _ result: RecordResult, shard: ShardID, roles: FeedFilter? = nil, to bytes: inout [UInt8]
+        _ id: TransactionID, _ result: RecordResult, shard: ShardID, roles: FeedFilter? = nil, subscriber: Int = 0,
+        to bytes: inout [UInt8]
     ) {
         bytes.append(contentsOf: "{\"id\":\"".utf8)
         ids.append(id, to: &bytes)
@@ -165,6 +167,10 @@ struct JournalFormat {
         if let roles {
             bytes.append(contentsOf: ",\"roles\":".utf8)
             bytes.append(number: UInt64(roles.rawValue))
+        }
+        if subscriber > 0 {
+            bytes.append(contentsOf: ",\"subscriber\":".utf8)
+            bytes.append(number: UInt64(subscriber))
         }
         bytes.append(contentsOf: "}\n".utf8)
     }

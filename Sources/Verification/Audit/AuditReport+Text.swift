@@ -18,6 +18,8 @@ extension AuditReport {
             ["checkpoints compared", "\(checkpointsCompared)"], ["runs checked", "\(runsChecked)"],
             ["nodes read", "\(nodesRead)"],
         ]
+        if replicasCompared > 0 { sums.append(["replicas compared", "\(replicasCompared)"]) }
+        if epoch > .zero { sums.append(["epoch", "\(epoch)"]) }
         if acknowledged + refused + unknownAccepted + unknownRejected + unknownNeverDecided > 0 {
             sums += [
                 ["acknowledged", "\(acknowledged)"], ["missing", "\(missing)"], ["duplicated", "\(duplicated)"],

@@ -36,8 +36,8 @@ package struct AuditReport: Codable, Hashable, Sendable {
 
     /// The sums of all shards for one window and currency, in minor units.
     ///
-    /// A restart of credits books corrections in other windows than the payments. So all windows up to that time have
-    /// one sum.
+    /// An epoch books corrections in other windows than the payments. So the windows that were not settled at its
+    /// beginning have one sum.
     package struct Balance: Codable, Hashable, Sendable {
         package var first: WindowID
         /// The last window of the sum. Nearly always it is also the first.
@@ -46,7 +46,7 @@ package struct AuditReport: Codable, Hashable, Sendable {
         package var debits: UInt128 = 0
         package var credits: UInt128 = 0
         package var inFlight: UInt128 = 0
-        /// Credits of lost payments, which a restart will take back.
+        /// Credits of lost payments, which the totals of an epoch will take back.
         package var overpaid: UInt128 = 0
 
         var difference: UInt128 {
@@ -116,7 +116,7 @@ package struct AuditReport: Codable, Hashable, Sendable {
     package var reserved: UInt64 = 0
     /// Number of journal lines with a decision.
     package var acknowledged: UInt64 = 0
-    /// Number of these decisions that are not in the committed log.
+    /// Number of these decisions that are not in the committed log. Each one is a problem, unless an epoch explains it.
     package var missing: UInt64 = 0
     /// The ids of the missing decisions, in the order of the journal. They can be millions, so JSON leaves them out.
     package var lost: [TransactionID] = []
@@ -153,6 +153,8 @@ package struct AuditReport: Codable, Hashable, Sendable {
     package var noteCount = 0
 
     package var shards: [Shard] = []
+    /// The last epoch that a clearing shard has begun. 0 = the cluster was never recovered from a loss.
+    package var epoch = Epoch.zero
     /// The open window and the last settled one, as the directory has decided.
     package var openWindow = WindowState.first.open
     package var settledWindow = WindowState.first.settled
@@ -163,6 +165,8 @@ package struct AuditReport: Codable, Hashable, Sendable {
     package var nodesRead = 0
     /// Number of checkpoints whose running hash was compared with the replay.
     package var checkpointsCompared = 0
+    /// With a backup: number of running replicas whose running hash was compared with the replay.
+    package var replicasCompared = 0
     /// Number of run files that were read, on all nodes.
     package var runsChecked = 0
     /// Number of slots and refund rows from before the replay's start that no run could confirm.
@@ -177,6 +181,6 @@ package struct AuditReport: Codable, Hashable, Sendable {
         case unknownAccepted, unknownRejected, unknownNeverDecided, notifications, wrongNotifications
         case missingNotifications, problems, problemCount, unchecked, uncheckedCount, overRefunds, overRefundCount
         case notes, noteCount, shards, openWindow, settledWindow, closedWindow, balances, cash, nodesRead
-        case checkpointsCompared, runsChecked, takenAsGiven, leftOut
+        case checkpointsCompared, runsChecked, takenAsGiven, leftOut, epoch, replicasCompared
     }
 }

@@ -54,6 +54,7 @@ extension SimScenario {
             return (.addNode, aim)
         case .decommission(let target): return (.decommission, try aim(target))
         case .rebalance: return (.rebalance, try aim(.all))
+        case .recover(let fromBackup): return (fromBackup ? .restore : .newEpoch, try aim(.all))
         case .bank, .centralBank, .gateway, .day:
             throw ConfigurationError(
                 file: file, problem: "a scenario cannot aim the fault '\(fault.kind.rawValue)' in the simulator",

@@ -42,7 +42,7 @@ struct SimScenario {
         world.faults = faults.count
         world.faultKinds = FaultKind.allCases.filter { kind in faults.contains { $0.kind == kind } }
         world.isBeyondBudget = scenario.mayStop
-        world.mayLoseNodes = false
+        (world.mayLoseNodes, world.hasBackup) = (false, scenario.hasBackup)
         // Nodes may need ten seconds to catch up. They restart one after the other, and replicas move so.
         let pauses = scenario.steps.map { [cluster] step in
             step.fault.kind.part == .map

@@ -143,17 +143,17 @@ struct WindowTests {
         #expect(open() == last)
     }
 
-    @Test("wait when 64 are not settled: the log says so, payments go on, and a settlement makes room")
+    @Test("wait when 56 are not settled: the log says so, payments go on, and a settlement makes room")
     func backlog() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
-        for window in UInt32(2)...64 { #expect(scenario.perform(.cutOff(WindowID(window)))?.result == .done) }
-        #expect(scenario.perform(.cutOff(WindowID(65)))?.result == .backlog)
+        for window in UInt32(2)...56 { #expect(scenario.perform(.cutOff(WindowID(window)))?.result == .done) }
+        #expect(scenario.perform(.cutOff(WindowID(57)))?.result == .backlog)
         cluster.run(milliseconds: 2_000)
         #expect(cluster.machines.contains { $0.has(.settlementBacklog) })
-        #expect(scenario.decide(scenario.payment(1, from: 0, to: 1))?.window == WindowID(64))
+        #expect(scenario.decide(scenario.payment(1, from: 0, to: 1))?.window == WindowID(56))
         #expect(scenario.perform(.settled(WindowID(1), digest: 7))?.result == .done)
-        #expect(scenario.perform(.cutOff(WindowID(65)))?.result == .done)
+        #expect(scenario.perform(.cutOff(WindowID(57)))?.result == .done)
     }
 
     // MARK: - Rights

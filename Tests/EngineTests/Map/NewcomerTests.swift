@@ -92,24 +92,6 @@ struct NewcomerTests {
         scenario.expectKnown(decided)
     }
 
-    @Test("refills a cluster after an unsafe recovery")
-    func afterRecovery() throws {
-        let scenario = try Scenario(shards: 1)
-        let cluster = scenario.cluster
-        let decided = try scenario.pay(1...5)
-        for node in [NodeID(1), NodeID(2)] { cluster.kill(node) }
-        for node in UInt32(1)...2 { scenario.restart(scenario.machine(node), wiped: true) }
-        #expect(!cluster.reaches(cluster.running.count > 1, within: 3_000))
-        cluster.connect(scenario.operatorClient, to: NodeID(3))
-        var writer = WireWriter()
-        for shard in [ShardID.directory, ShardID(1)] {
-            OperateRequest(.recoverShard(shard)).encode(request: 1 + UInt64(shard.rawValue), into: &writer)
-        }
-        cluster.send(writer.bytes, from: scenario.operatorClient)
-        for node in UInt32(1)...2 { try scenario.awaitVotes(of: scenario.machine(node)) }
-        try scenario.expectKnown(decided, at: 1)
-    }
-
     @Test("has replaced the old disk for good")
     func oldDisk() throws {
         let scenario = try Scenario(shards: 1)

@@ -9,14 +9,16 @@ final class Listener {
     let scenario: Scenario
     let client: TestClient
     let node: NodeID
+    private let epoch: Epoch
 
     /// - Parameter node: by default the first one.
     init(
         _ scenario: Scenario, _ roles: [CertificateHolder], to participant: ParticipantID = .none,
         filter: FeedFilter = .all, from next: Ordinal, at node: NodeID? = nil, cluster: ClusterID? = nil,
-        shard: ShardID = ShardID(1)
+        shard: ShardID = ShardID(1), epoch: Epoch = .zero
     ) {
         self.scenario = scenario
+        self.epoch = epoch
         self.node = node ?? scenario.cluster.machines[0].node
         client = TestClient(roles)
         scenario.cluster.connect(client, to: self.node)
@@ -30,7 +32,7 @@ final class Listener {
         var writer = WireWriter()
         Subscribe(
             shard: shard, filter: filter, participant: participant,
-            cluster: cluster ?? scenario.cluster.topology.cluster, next: next
+            cluster: cluster ?? scenario.cluster.topology.cluster, next: next, epoch: epoch
         ).encode(request: request, into: &writer)
         scenario.cluster.send(writer.bytes, from: client)
         scenario.cluster.settle()
@@ -45,11 +47,13 @@ final class Listener {
     var frames: Int { feed.count }
     var lines: [FeedLine] { feed.flatMap(\.lines) }
     var missesSome: Bool { feed.contains(where: \.isExpired) }
+    var losses: [WallTime] { feed.compactMap(\.lostAfter) }
+    var cursor: (next: Ordinal, epoch: Epoch)? { feed.last.map { ($0.next, $0.epoch) } }
 
-    private var feed: [(lines: [FeedLine], isExpired: Bool)] {
+    private var feed: [(lines: [FeedLine], isExpired: Bool, lostAfter: WallTime?, next: Ordinal, epoch: Epoch)] {
         client.frames.filter { $0.0.type == .feed }.compactMap { _, body in
             body.withUnsafeBytes { bytes in
-                (try? FeedFrame.decode(bytes)).map { (lines: $0.lines, isExpired: $0.isExpired) }
+                (try? FeedFrame.decode(bytes)).map { ($0.lines, $0.isExpired, $0.lostAfter, $0.next, $0.epoch) }
             }
         }
     }

@@ -51,6 +51,19 @@ struct BookTests {
             ])
     }
 
+    @Test func aLossTakesBookingsBack() {
+        var books = books([line(500), line(700)])
+        books.lose(ShardID(1), after: WallTime(5), for: [Self.bank, Self.shop])
+        books.lose(ShardID(2), after: .zero, for: [Self.bank, Self.shop])
+        #expect(books.difference(from: Self.report, in: Self.window) == nil)
+        // The shop's report keeps the credits, and the next one takes them back.
+        let rows = [Self.report[0], SettlementRow(participant: Self.shop, currency: 156, debits: 1_200)]
+        books.lose(ShardID(1), after: WallTime(4), for: [Self.bank])
+        #expect(books.authorised == 0 && books.difference(from: rows, in: 1...2) != nil)
+        books.lose(ShardID(1), after: WallTime(4), for: [Self.shop])
+        #expect(books.difference(from: rows, in: 1...2) == nil)
+    }
+
     @Test func anAccountAtTheCentralBankThatDiffersFails() {
         func evaluated(settled: Int128) -> Evaluation {
             var position = PositionReply.blank

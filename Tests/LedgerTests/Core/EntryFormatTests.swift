@@ -33,7 +33,6 @@ struct EntryFormatTests {
                     dailyCap: 6, status: .withdrawn))
         ], blocks: [Versioned(version: DirectoryVersion(2), record: BlockRow(number: 9, block: block(1, 8, .paying)))])
 
-    static let restart = CreditRestart(destination: ShardID(3), number: 7)
     static let windows = WindowState(open: WindowID(9), settled: WindowID(7))
 
     /// An entry with records, a fact of every kind, and a section of every type of a clearing shard.
@@ -51,7 +50,6 @@ struct EntryFormatTests {
         added = builder.add(update) && added
         added = builder.add(Marker.openDay(testDay)) && added
         added = builder.add(Marker.closeDay(testDay)) && added
-        added = builder.add(restart) && added
         precondition(added)
         return builder.seal(
             ledgerTime: WallTime(77), firstOrdinal: Ordinal(88), windows: windows, flush: true, horizon: Ordinal(64))
@@ -100,7 +98,7 @@ struct EntryFormatTests {
         let bytes = Array(slab.bytes)
         try bytes.withUnsafeBytes { bytes in
             let view = try EntryView.read(bytes, group: .clearing)
-            #expect(view.header.recordCount == 5 && view.header.sectionCount == 6 && view.header.isFlush)
+            #expect(view.header.recordCount == 5 && view.header.sectionCount == 5 && view.header.isFlush)
             #expect(view.header.ledgerTime == WallTime(77) && view.header.firstOrdinal == Ordinal(88))
             #expect(view.header.windows == Self.windows)
             let last = bytes.loadUnaligned(fromByteOffset: EntryHeader.recordOffset(4), as: Instruction.self)
@@ -113,7 +111,6 @@ struct EntryFormatTests {
                         CreditConfirmation(
                             source: ShardID(1), destination: ShardID(2), cursor: Self.batch(lines: 1).cursor)),
                     .directoryUpdate(Self.update), .marker(.openDay(testDay)), .marker(.closeDay(testDay)),
-                    .creditRestart(Self.restart),
                 ])
             #expect(EntryHeader.peek(UnsafeRawBufferPointer(rebasing: bytes[..<64])) == view.header)
             #expect(EntryHeader.peek(UnsafeRawBufferPointer(rebasing: bytes[..<63])) == nil)
@@ -129,8 +126,8 @@ struct EntryFormatTests {
         }
         let sections = bytes.count - 64 - 5 * 128 - 3 * 24
         let wanted: [(Int, Int, UInt64)] = [
-            (0, 2, 11), (2, 2, 128), (4, 4, 5), (8, 8, 77), (16, 8, 88), (24, 4, UInt64(sections)), (28, 4, 1),
-            (32, 4, 6), (36, 4, 9), (40, 4, 7), (44, 4, 3), (48, 8, 0), (56, 8, 64), (64 + 5 * 128, 2, 1),
+            (0, 2, 12), (2, 2, 128), (4, 4, 5), (8, 8, 77), (16, 8, 88), (24, 4, UInt64(sections)), (28, 4, 1),
+            (32, 4, 5), (36, 4, 9), (40, 4, 7), (44, 4, 3), (48, 8, 0), (56, 8, 64), (64 + 5 * 128, 2, 1),
             (64 + 5 * 128 + 4, 4, 56 + 3 * 24),
         ]
         for (offset, size, found) in wanted { #expect(value(offset, size) == found, "offset \(offset)") }
@@ -182,6 +179,7 @@ struct EntryFormatTests {
         var added = builder.add(command)
         added = builder.add(testSecret) && added
         added = builder.add(WindowOperation.settled(WindowID(3), digest: 4)) && added
+        added = builder.add(EpochBegins()) && added
         #expect(added)
         let slab = builder.seal(
             ledgerTime: WallTime(1), firstOrdinal: .zero, windows: .first, flush: false)

@@ -416,9 +416,11 @@ struct CreditStreamTests {
         let shards = [driver, world.shards[1]]
         for _ in 0..<4 { shards.exchangeCredits() }
         let money = world.shards[1].money(world.people[1][0])
-        driver.entry(flush: true) { _ = $0.add(CreditRestart(destination: ShardID(2), number: 1)) }
+        for shard in shards { shard.begin(1, flush: true) }
         #expect(driver.ledger.unconfirmedBatches(to: ShardID(2))[0].lineCount == 1)
         for _ in 0..<4 { shards.exchangeCredits() }
-        #expect(world.shards[1].money(world.people[1][0]) == money && !driver.ledger.isRestarting(to: ShardID(2)))
+        #expect(
+            world.shards[1].money(world.people[1][0]) == money
+                && driver.ledger.confirmed(by: ShardID(2)).number.count > 0)
     }
 }

@@ -24,6 +24,7 @@ struct ForgetfulShards {
     private var confirmations: [CreditConfirmation] = []
     private var sequence: UInt64 = 0
     private var openWindow: UInt32 = 1
+    private var epoch: UInt16 = 0
 
     private static let netDebitCap: UInt64 = 1 << 40
     private static let participants: [Participant] =
@@ -54,7 +55,7 @@ struct ForgetfulShards {
 
     mutating func step() {
         let place = Int(random.below(UInt64(shards.count)))
-        if random.chance(3), openWindow < 60 { openWindow += 1 }
+        if random.chance(3), openWindow < 55 { openWindow += 1 }
         if random.chance(5) { shards[place].term = shards[place].term.next }
         pay(place)
         exchange()
@@ -102,7 +103,7 @@ struct ForgetfulShards {
         confirmations.removeAll { _ in random.chance(20) }
     }
 
-    /// A shard loses its newest entries. The lost leaders may have had later terms than the next one.
+    /// A shard loses its newest entries.
     ///
     /// - Returns: how many accepted payments are lost.
     mutating func lose(_ place: Int) throws -> Int {
@@ -115,19 +116,10 @@ struct ForgetfulShards {
         return paid[place].count - old.paid.count
     }
 
-    /// Restarts the credits from and to a shard, as its operator would after a loss.
-    func restartCredits(of place: Int) {
-        for other in shards.indices where other != place {
-            restartCredits(from: place, to: other)
-            restartCredits(from: other, to: place)
-        }
-    }
-
-    /// The source knows its own restarts, and those that the destination has named in a confirmation.
-    private func restartCredits(from source: Int, to destination: Int) {
-        let (from, to) = (shards[source].ledger, shards[destination].ledger)
-        let last = max(from.lastClosed(to: to.shard).number.restart, to.incomingCursor(from: from.shard).number.restart)
-        shards[source].entry { _ = $0.add(CreditRestart(destination: to.shard, number: last + 1)) }
+    /// Each shard begins the next epoch with its next entry. Batches of earlier epochs are still on their way.
+    mutating func beginEpoch() {
+        epoch += 1
+        for driver in shards { driver.term = Term.start(of: Epoch(epoch)).next }
     }
 
     // MARK: Checks
@@ -157,13 +149,6 @@ struct ForgetfulShards {
         }
     }
 
-    /// The windows whose net positions do not sum to 0, with their sums.
-    var unbalancedWindows: [WindowID: Int128] {
-        let rows = Self.participants.flatMap { ledger(of: $0.id).position(of: $0.id).rows }
-        return Dictionary(rows.map { ($0.window, $0.postedCredits - $0.postedDebits) }, uniquingKeysWith: +)
-            .filter { $0.value != 0 }
-    }
-
     /// Compares the positions with the payments that the debtors' shards still know.
     func expectOnlyKnownPayments() throws {
         var wanted: [ParticipantID: Int128] = [:]
@@ -181,6 +166,18 @@ struct ForgetfulShards {
             #expect(position.available == available, "participant \(id)")
         }
         try expectEqualRestores()
+    }
+
+    /// Ends the open window, and then expects that each later one sums to 0, and all earlier ones together.
+    mutating func expectOneDifference() throws {
+        settleDown()
+        let last = try #require(shards.compactMap(\.ledger.epochStarts.last?.window).max())
+        openWindow += 1
+        settleDown()
+        for window in last.rawValue..<openWindow {
+            let reports = try shards.map { try #require($0.ledger.cumulativeReport(through: WindowID(window))) }
+            #expect(reports.flatMap(\.rows).reduce(0) { $0 + $1.net } == 0, "through window \(window)")
+        }
     }
 
     func expectEqualRestores() throws {

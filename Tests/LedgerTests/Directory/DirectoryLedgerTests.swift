@@ -8,6 +8,7 @@ import Wire
 final class DirectoryDriver {
     var ledger: DirectoryLedger
     var index = LogIndex.zero
+    var term = Term(1)
     lazy var sequence = ledger.sequence
 
     init(maximumParticipants: Int = Limits.maximumParticipants) {
@@ -41,6 +42,19 @@ final class DirectoryDriver {
         return reply
     }
 
+    func log(_ begins: EpochBegins) {
+        var builder = EntryBuilder()
+        _ = builder.add(begins)
+        #expect(apply(&builder).count == 1)
+    }
+
+    /// The directory goes on from a checkpoint.
+    func restart(from state: Slab? = nil) throws {
+        ledger = try DirectoryLedger(
+            restoring: state ?? ledger.encodeState(), cluster: testCluster,
+            maximumParticipants: Limits.maximumParticipants)
+    }
+
     /// As the first leader does.
     func log(_ secret: ClusterSecret) {
         var builder = EntryBuilder()
@@ -54,7 +68,7 @@ final class DirectoryDriver {
         let slab = sequence.seal(&builder, wall: wall, flush: false)
         index = index.next
         var replies: [DirectoryReply] = []
-        withExtendedLifetime(slab) { ledger.apply(slab.bytes, index: index, term: Term(1), replies: &replies) }
+        withExtendedLifetime(slab) { ledger.apply(slab.bytes, index: index, term: term, replies: &replies) }
         return replies
     }
 

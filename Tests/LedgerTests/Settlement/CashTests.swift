@@ -47,6 +47,35 @@ struct CashTests {
         #expect(position.rows == [PositionRow(window: WindowID(1), postedDebits: 0, postedCredits: 0)])
     }
 
+    @Test("that were paid out need no cover, are booked once, and become due")
+    func paidOut() throws {
+        driver.load([bank(3, netDebitCap: 0, status: .suspended)])
+        var withdrawal = cash(.withdrawal, 70, of: 3, by: 9, sequence: 1)
+        var deposit = cash(.deposit, 70, of: 3, by: 9, sequence: 2)
+        (withdrawal.isPaidOut, deposit.timeoutOrReason) = (true, 1)
+        #expect(driver.decide([withdrawal, deposit]).map(\.outcome) == [.accepted, .unsupported])
+        withdrawal.isPaidOut = false
+        driver.expectKnown(withdrawal, .accepted)
+        #expect(driver.money(3) == [-70, 0])
+
+        // The cumulative report has the due before and after its settlement.
+        driver.decide(payment(1, 2, 30, sequence: 3))
+        driver.setWindows(open: 2)
+        driver.decide(payment(2, 1, 10, sequence: 4))
+        driver.setWindows(open: 3)
+        var hashes: Set<UInt64> = []
+        for settled in UInt32(0)...2 {
+            driver.setWindows(open: 3, settled: settled)
+            driver.entry()
+            try driver.restart()
+            let report = try #require(driver.ledger.cumulativeReport(through: WindowID(2)))
+            #expect(report.rows.map(\.net) == [-20, 20, 0] && report.rows.map(\.due) == [30, 0, 70])
+            hashes.insert(report.hash)
+        }
+        #expect(hashes.count == 1 && driver.money(3) == [0, 0])
+        #expect([1, 3].allSatisfy { driver.ledger.cumulativeReport(through: WindowID($0)) == nil })
+    }
+
     @Test(
         "leave only if the bank is active or closing, and not in default", arguments: ParticipantStatus.allCases,
         [false, true])

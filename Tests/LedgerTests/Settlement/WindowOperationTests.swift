@@ -39,15 +39,34 @@ struct WindowOperationTests {
         #expect(driver.ledger.version == .zero && driver.ledger.commandCount == 0)
     }
 
-    @Test("stop at 64 windows that are not settled, and go on after the next settlement")
+    @Test("stop at 56 windows that are not settled, and go on after the next settlement")
     func backlog() {
         #expect(apply(.schedule(seconds: 1)) == .done)
-        for window in UInt32(2)...64 { #expect(apply(.cutOff(WindowID(window))) == .done) }
-        #expect(apply(.cutOff(WindowID(65))) == .backlog && driver.ledger.windows == windows(64, 0))
+        for window in UInt32(2)...56 { #expect(apply(.cutOff(WindowID(window))) == .done) }
+        #expect(apply(.cutOff(WindowID(57))) == .backlog && driver.ledger.windows == windows(56, 0))
         #expect(driver.ledger.dueCutOff(at: noon) == nil)
         #expect(apply(.settled(WindowID(1), digest: 1)) == .done)
-        #expect(driver.ledger.dueCutOff(at: noon) == .cutOff(WindowID(65)))
-        #expect(apply(.cutOff(WindowID(65))) == .done)
+        #expect(driver.ledger.dueCutOff(at: noon) == .cutOff(WindowID(57)))
+        #expect(apply(.cutOff(WindowID(57))) == .done)
+    }
+
+    @Test("after a loss, go on from the shards' windows, and leave room for one difference")
+    func difference() throws {
+        #expect(apply(.schedule(seconds: 1)) == .done)
+        var begins = EpochBegins()
+        begins.windows = windows(58, 2)
+        driver.term = .start(of: Epoch(3))
+        driver.log(begins)
+        #expect(driver.ledger.windows == windows(58, 2) && driver.ledger.dueCutOff(at: noon) == nil)
+        for window in UInt32(59)...66 { #expect(apply(.cutOff(WindowID(window))) == .done) }
+        #expect(apply(.cutOff(WindowID(67))) == .backlog)
+        try driver.restart()
+        func settle(_ window: UInt32, in epoch: UInt16 = 3) -> WindowReply.Result? {
+            apply(.settled(WindowID(window), digest: 7, epoch: Epoch(epoch)))
+        }
+        #expect(settle(3, in: 0) == .otherEpoch && settle(2) == .notNext && settle(66) == .notNext)
+        #expect(settle(9) == .done && settle(9) == .done && driver.ledger.windows == windows(66, 9))
+        #expect(settle(11) == .notNext && apply(.cutOff(WindowID(67))) == .backlog && settle(10) == .done)
     }
 
     @Test("a schedule wants a cut-off at midnight of the calendar, and then after so many seconds each")

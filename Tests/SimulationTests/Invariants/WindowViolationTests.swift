@@ -44,16 +44,6 @@ struct WindowViolationTests {
         let incomplete = try ForgedHistory()
         close(incomplete, incomplete.leader, [row(participant, 55, 55)])
         incomplete.expect("ClosedWindows", "payments of 60 were accepted")
-
-        // Credits that begin again may be taken back and given again. The debits and credits then grow by the same sum.
-        let repeated = try ForgedHistory()
-        repeated.checker.restartsCredits()
-        close(repeated, repeated.leader, [row(participant, 65, 65)])
-        #expect(repeated.checker.violation == nil, "\(repeated.checker.violation!)")
-        let lost = try ForgedHistory()
-        lost.checker.restartsCredits()
-        close(lost, lost.leader, [row(participant, 55, 55)])
-        lost.expect("ClosedWindows", "payments of 60 were accepted")
     }
 
     @Test("finds a participant that may owe nothing, and lacks money")

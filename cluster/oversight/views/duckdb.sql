@@ -5,6 +5,11 @@ CREATE VIEW outcomes AS
 SELECT debtor || '-' || instructing || '-' || strftime(day, '%Y%m%d') || '-' || sequence AS id, *
 FROM read_parquet(getvariable('outcomes'), hive_partitioning = false);
 
+-- Outcomes that the cluster has lost in a disaster. They are in no other view.
+CREATE VIEW lost AS
+SELECT debtor || '-' || instructing || '-' || strftime(day, '%Y%m%d') || '-' || sequence AS id, *
+FROM read_parquet(getvariable('lost'), hive_partitioning = false);
+
 -- Deposits and withdrawals have no creditor, and some signings pay nothing.
 CREATE VIEW payments AS SELECT * FROM outcomes WHERE outcome = 'accepted' AND creditor <> 0 AND amount > 0;
 

@@ -23,6 +23,9 @@ for try await batch in client.events(of: bank, filter: [.authorisations, .debits
         }
     }
     // A real bank stores its bookings and the cursor in one transaction.
+    if let time = batch.lostAfter {
+        print("reverse what shard \(batch.shard) has booked after ledger time \(time); cursor \(batch.cursor)")
+    }
     for event in batch.events where event.decision.outcome == .accepted {
         print("booked \(event.payment.id), \(event.payment.amount) minor units; cursor \(batch.cursor)")
     }

@@ -30,6 +30,8 @@ package struct Exchange: Sendable {
         case unknownPayment
         /// This is no exchange: the cluster has forgotten events before the provider has read them.
         case missedEvents
+        /// The cluster has lost a payment of an exchange that has refunds, or one of these refunds.
+        case lost
     }
 
     /// One of the two payments.

@@ -119,10 +119,11 @@ package struct ExchangeBook {
     {
         var exchange = known
         var leg = exchange[keyPath: key] ?? Exchange.Leg(payment: line.payment.with(.payment))
-        // A final outcome never changes.
+        // A final outcome never changes, unless it is lost.
         guard leg.isOpen, leg.outcome != line.decision.outcome else { return }
         (leg.outcome, leg.decidedAt) = (line.decision.outcome, line.decision.ledgerTime)
-        (exchange[keyPath: key], exchange.blocker) = (leg, nil)
+        exchange[keyPath: key] = leg
+        if exchange.blocker != .lost { exchange.blocker = nil }
         try save(exchange)
     }
 
@@ -134,7 +135,10 @@ package struct ExchangeBook {
             if !isOwn { try flag(original, .unknownPayment) }
             return
         }
-        if exchange.repayment?.record.id == refund.id { (exchange.repayment, exchange.blocker) = (nil, nil) }
+        if exchange.repayment?.record.id == refund.id {
+            exchange.repayment = nil
+            if exchange.blocker != .lost { exchange.blocker = nil }
+        }
         try save(exchange)
     }
 
@@ -188,6 +192,35 @@ package struct ExchangeBook {
         (exchange.due, exchange.tries) = (now, 0)
         exchange.since = exchange.state.needsAttention ? exchange.since ?? now : nil
         try store.save(exchange)
+    }
+
+    // MARK: - Losses
+
+    /// Forgets the outcomes that the cluster has lost. The provider then sends a lost destination leg again, under the
+    /// same id. A lost source leg leaves the exchange `unpaid`, until its sender repeats it.
+    ///
+    /// - Parameter forks: of all shards together, so that no step relies on a leg that is lost too.
+    package func forget(_ known: Exchange, after forks: [Fork], in slots: SlotMap) throws {
+        var (exchange, isLost) = (known, false)
+        for key in [\Exchange.sourceLeg, \.destinationLeg] {
+            guard let leg = exchange[keyPath: key], leg.outcome != nil,
+                forks.contains(where: { $0.shard == slots.route(leg.payment.id) && $0.time < leg.decidedAt })
+            else { continue }
+            exchange[keyPath: key]?.outcome = nil
+            isLost = true
+        }
+        guard isLost else { return }
+        // A payer who has got money back must not have its payee paid too.
+        let refunded = (known.sourceLeg?.refunded ?? 0) + (known.destinationLeg?.refunded ?? 0)
+        if refunded > 0 || known.repayment != nil || known.closed != 0 { exchange.blocker = .lost }
+        try save(exchange)
+    }
+
+    /// The cluster has lost a refund of this leg. It may have been passed on already, so an operator decides.
+    package func noteLostRefund(of leg: TransactionID) throws {
+        guard var exchange = try store.exchange(leg) ?? store.exchange(deliveredBy: leg) else { return }
+        exchange.blocker = .lost
+        try save(exchange)
     }
 
     // MARK: - Operators

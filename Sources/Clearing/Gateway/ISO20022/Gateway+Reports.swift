@@ -8,7 +8,9 @@ import SuanpanClient
 /// Events and statements in ISO 20022.
 extension Gateway {
     /// Adds its messages to each event of a participant.
-    func withISO20022(_ events: [Event], of party: ParticipantID) async throws -> [Event] {
+    ///
+    /// - Parameter areLost: then a booking has only its reversal.
+    func withISO20022(_ events: [Event], of party: ParticipantID, areLost: Bool) async throws -> [Event] {
         if events.isEmpty { return [] }
         let (originals, agents) = (
             try await originals(of: events.map(\.payment), party), try await agentCache.agents(of: self)
@@ -19,9 +21,11 @@ extension Gateway {
             if let payment = ReportedPayment(event.payment, originals: originals) {
                 // Only the creditor gets a transfer: a debtor's bank would take it for a credit.
                 let isRequest = event.type == .authorisationRequest && event.payment.record.creditor == party
-                if isRequest || event.type == .credit { messages.append(payment.transfer(agents)) }
-                if event.payment.isFinal { messages.append(payment.statusReport) }
-                if [.debit, .credit].contains(event.type) { messages.append(payment.notification(to: party, agents)) }
+                if !areLost, isRequest || event.type == .credit { messages.append(payment.transfer(agents)) }
+                if !areLost, event.payment.isFinal { messages.append(payment.statusReport) }
+                if [.debit, .credit].contains(event.type) {
+                    messages.append(payment.notification(to: party, agents, isReversal: areLost))
+                }
             }
             events[index].iso20022 = Dictionary(uniqueKeysWithValues: messages.map { ($0.type.name, $0.document) })
             // A long page must not hold up payments.

@@ -22,6 +22,7 @@ package struct Archive: Sendable {
     /// DuckDB writes to temporary files what does not fit.
     package var memoryLimit = "1500MB"
     private var manifests: [Manifest] = []
+    private let lostParts: [String]
     package let cluster: ClusterID?
 
     /// - Parameter hashesAll: otherwise only files are hashed that were touched after their manifest.
@@ -31,6 +32,9 @@ package struct Archive: Sendable {
             throw OversightError.noArchive(folder: path)
         }
         (folder, duckDB, cluster) = (files.path, try DuckDB(), ClusterID(String(progress.cursor.prefix(32))))
+        lostParts = try files.numbered(in: "lost").flatMap { _, epoch in
+            try files.names(in: epoch).filter { $0.hasSuffix(".parquet") }.map { "\(epoch)/\($0)" }
+        }
         gaps = try files.load([Gap].self, from: "gaps") ?? []
         let known = gaps
         for window in stride(from: 1, through: progress.checked, by: 1) {
@@ -49,9 +53,10 @@ package struct Archive: Sendable {
         }
     }
 
-    /// The absolute paths of the files behind a view: `outcomes`, or one of `tables`. Participants and merchants are
-    /// those of the newest window. The first file is empty, and gives the columns their types.
+    /// The absolute paths of the files behind a view: `outcomes`, `lost`, or one of `tables`. Participants and
+    /// merchants are those of the newest window. The first file is empty, and gives the columns their types.
     package func files(of view: String) -> [String] {
+        if view == "lost" { return (["schema/outcomes.parquet"] + lostParts).map { "\(folder)/\($0)" } }
         let shown = view == "participants" || view == "merchants" ? manifests.suffix(1) : manifests[...]
         let paths = shown.flatMap(\.files).map(\.path)
             .filter { view == "outcomes" ? $0.hasPrefix("payments/") : $0.hasSuffix("/\(view).parquet") }
@@ -60,7 +65,7 @@ package struct Archive: Sendable {
 
     /// Makes the views. After it, SQL reaches no file outside the folder, and cannot change a setting.
     package var preamble: String {
-        let lists = (["outcomes"] + Self.tables).map {
+        let lists = (["outcomes", "lost"] + Self.tables).map {
             "SET VARIABLE \($0) = [\(files(of: $0).map(DuckDB.literal).joined(separator: ", "))];\n"
         }
         let spill = FileManager.default.temporaryDirectory.path + "/suanpan-duckdb-\(UUID())"

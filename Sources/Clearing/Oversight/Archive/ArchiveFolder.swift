@@ -16,6 +16,8 @@ struct ArchiveFolder: Sendable {
     static func parts(_ window: UInt32) -> String { "payments/window=\(window)" }
     static func tables(_ window: UInt32) -> String { "windows/window=\(window)" }
     static func manifest(_ window: UInt32) -> String { "\(tables(window))/manifest.json" }
+    /// Has what the archive had before this epoch, and what is no longer true.
+    static func lost(in epoch: UInt16) -> String { "lost/epoch=\(epoch)" }
 
     subscript(name: String) -> String { "\(path)/\(name)" }
 

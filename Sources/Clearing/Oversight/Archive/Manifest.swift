@@ -22,6 +22,10 @@ struct Manifest: Codable {
     /// The number of rows in the parts.
     var outcomes: Int
     var files: [File]
+    /// The SHA-256 of the rows of the closed report. After a loss, it shows whether the report has changed.
+    var report: String?
+    /// After a loss: the first of the windows that add up only together with this one.
+    var togetherFrom: UInt32?
 
     /// What is wrong with the first file that is not as it was written; `nil` = nothing.
     ///

@@ -75,13 +75,18 @@ package final class ArchiveWriter: Sendable {
     private func removeUnconfirmedParts() throws {
         for (window, parts) in try folder.numbered(in: "payments") where window > checked {
             for name in try folder.names(in: parts) {
-                guard let match = name.wholeMatch(of: /shard-(\d+)-(\d+)\.parquet/), let shard = UInt16(match.1),
-                    let first = UInt64(match.2), first >= cursor[ShardID(shard)].rawValue
-                else { continue }
+                guard let part = Self.part(named: name), part.first >= cursor[part.shard] else { continue }
                 try folder.remove("\(parts)/\(name)")
             }
             try folder.sync(parts)
         }
+    }
+
+    static func part(named name: String) -> (shard: ShardID, first: Ordinal)? {
+        guard let match = name.wholeMatch(of: /shard-(\d+)-(\d+)\.parquet/), let shard = UInt16(match.1),
+            let first = UInt64(match.2)
+        else { return nil }
+        return (ShardID(shard), Ordinal(first))
     }
 
     /// Writes a part for each shard and window, usually all with one process. Then it stores the cursor.

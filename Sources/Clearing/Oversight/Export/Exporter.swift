@@ -23,7 +23,15 @@ package final class Exporter: Sendable {
         case written(outcomes: Int, lag: Duration)
         case complete(window: UInt32, outcomes: Int)
         case gap(Gap)
+        /// The cluster was recovered from a disaster, and has lost so many outcomes of the archive.
+        case lost(outcomes: Int)
         case waiting(String)
+    }
+
+    /// All shards are in a new epoch. It ends the three tasks, which then begin again.
+    private struct NewEpoch: Error {
+        var cursor: FeedCursor
+        var lostAfter: [ShardID: WallTime] = [:]
     }
 
     private struct Shared {
@@ -31,6 +39,8 @@ package final class Exporter: Sendable {
         /// A window waits for the outcomes before this cursor.
         var wanted: FeedCursor?
         var reported: Set<Gap>
+        /// It follows the batch.
+        var news: NewEpoch?
     }
 
     /// A batch of this size is written at once: about 60 MB. At twice the size, the feed waits.
@@ -52,33 +62,76 @@ package final class Exporter: Sendable {
 
     /// Runs until the goal is reached; without one, until it is cancelled.
     package func run(until goal: Goal?) async throws {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await self.receive() }
-            group.addTask { try await self.write() }
-            group.addTask { try await self.check(until: goal) }
-            defer { group.cancelAll() }
-            try await group.next()
+        while true {
+            do {
+                try await withThrowingTaskGroup(of: Void.self) { group in
+                    group.addTask { try await self.receive(waits: goal == nil) }
+                    group.addTask { try await self.write() }
+                    group.addTask { try await self.check(until: goal) }
+                    defer { group.cancelAll() }
+                    try await group.next()
+                }
+                return reportGaps()
+            } catch let news as NewEpoch {
+                do {
+                    let changed = try await firstChangedWindow()
+                    let isNew = client.clearingShards.allSatisfy { writer.cursor[$0] == .zero } && writer.checked == 0
+                    let count = try await writer.enter(news.cursor, lostAfter: news.lostAfter, changed: changed)
+                    if !isNew { emit(.lost(outcomes: count)) }
+                } catch let error as ClientError where goal == nil {
+                    // The feed reports the epoch again.
+                    emit(.waiting("\(error)"))
+                    try await Task.sleep(for: .seconds(1))
+                }
+                shared.withLock { $0 = Shared(batch: OutcomeBatch(cursor: writer.cursor), reported: $0.reported) }
+            }
         }
-        reportGaps()
     }
 
-    private func receive() async throws {
-        do {
-            for try await events in client.events(filter: .instructed, from: writer.cursor) {
-                // What is missing was decided by now. The gap is stored before the cursor that passes it.
-                let expiredThrough = events.mayHaveGaps ? try await openWindow() : nil
-                shared.withLock { shared in
-                    shared.batch.append(events.events)
-                    shared.batch.cursor = events.cursor
-                    guard let expiredThrough else { return }
-                    shared.batch.expiredThrough = max(shared.batch.expiredThrough ?? 0, expiredThrough)
-                }
-                while shared.withLock({ $0.batch.count >= 2 * Self.batchSize }) { try await pause() }
+    /// - Parameter waits: for the recovery of a cluster that was started from old copies of its disks.
+    private func receive(waits: Bool) async throws {
+        for attempt in 0... {
+            do {
+                try await follow()
+            } catch ClientError.refused(let refusal) where refusal.code == .cursorAhead {
+                let problem =
+                    "shard \(refusal.shard) lacks payments that the archive has. If its nodes were started from old "
+                    + "copies of their disks, run 'suanpan cluster recover --copied-back'"
+                guard waits else { throw OversightError.invalid(problem) }
+                if attempt % 60 == 0 { emit(.waiting(problem)) }
             }
-        } catch ClientError.refused(let refusal) where refusal.code == .cursorAhead {
-            throw OversightError.invalid(
-                "the archive has payments that shard \(refusal.shard) has lost, as after an unsafe recovery: keep it, "
-                    + "and export to another --archive")
+            try await Task.sleep(for: .seconds(1))
+        }
+    }
+
+    private func follow() async throws {
+        let start = shared.withLock { $0.batch.cursor }
+        var (news, entered) = (NewEpoch(cursor: start), Set<ShardID>())
+        for try await events in client.events(filter: .instructed, from: start) {
+            let (shard, epoch) = (events.shard, events.cursor.epoch(of: events.shard))
+            if entered.contains(shard) {
+                // After an interrupted recovery, all shards go on to the epoch of the next one.
+                if epoch == news.cursor.epoch(of: shard) { continue } else { return }
+            }
+            guard epoch == start.epoch(of: shard) else {
+                // The first batch of an epoch has no events.
+                entered.insert(shard)
+                news.cursor.set(shard, to: events.cursor[shard], in: epoch)
+                news.lostAfter[shard] = events.lostAfter
+                if entered.count == start.shardCount, entered.allSatisfy({ news.cursor.epoch(of: $0) == epoch }) {
+                    shared.withLock { [news] in $0.news = news }
+                }
+                continue
+            }
+            // What is missing was decided by now. The gap is stored before the cursor that passes it.
+            let expiredThrough = events.mayHaveGaps ? try await openWindow() : nil
+            shared.withLock { shared in
+                shared.batch.append(events.events)
+                shared.batch.cursor[shard] = events.cursor[shard]
+                guard let expiredThrough else { return }
+                shared.batch.expiredThrough = max(shared.batch.expiredThrough ?? 0, expiredThrough)
+            }
+            while shared.withLock({ $0.batch.count >= 2 * Self.batchSize }) { try await pause() }
         }
         throw CancellationError()
     }
@@ -86,11 +139,11 @@ package final class Exporter: Sendable {
     private func write() async throws {
         var due = ContinuousClock.now + Self.longestWait
         while true {
-            let stored = writer.cursor
+            let (stored, news) = (writer.cursor, shared.withLock { $0.news })
             let batch = shared.withLock { shared -> OutcomeBatch? in
                 let batch = shared.batch
                 let isWanted = shared.wanted.map { covers(batch.cursor, $0) && !covers(stored, $0) } ?? false
-                guard isWanted || batch.count >= Self.batchSize || due < .now else { return nil }
+                guard isWanted || news != nil || batch.count >= Self.batchSize || due < .now else { return nil }
                 shared.batch = OutcomeBatch(cursor: batch.cursor)
                 return batch
             }
@@ -101,6 +154,8 @@ package final class Exporter: Sendable {
             due = .now + Self.longestWait
             try await writer.write(batch)
             reportGaps()
+            // Lost outcomes are written too, as evidence.
+            if let news { throw news }
             guard let oldest = batch.oldest else { continue }
             let lag = max(Int64(Clocks.wall().rawValue) - Int64(oldest.rawValue), 0)
             emit(.written(outcomes: batch.count, lag: .microseconds(lag)))
@@ -110,30 +165,52 @@ package final class Exporter: Sendable {
     private func check(until goal: Goal?) async throws {
         var (last, end): (UInt32?, FeedCursor?)
         if case .window(let window) = goal { last = window.rawValue }
-        var needsEnd = goal != nil && last == nil
+        // The last window that may have corrections of a loss. `nil` = the cluster has not replied yet.
+        var corrected: UInt32?
         var failures = 0
         // The reports are fetched early, because the cluster may forget them before the feed has caught up.
         var closed: [(reports: [[SettlementRow]?], end: FeedCursor)] = []
         var hint = Optional(ContinuousClock.now + .seconds(10))
-        while writer.checked < last ?? .max || end.map({ !covers(writer.cursor, $0) }) ?? false {
+        while corrected == nil || writer.checked < last ?? .max || end.map({ !covers(writer.cursor, $0) }) ?? false {
             do {
-                if needsEnd {
-                    (last, end) = (try await client.windows().open.rawValue - 1, try await logEnds())
-                    needsEnd = false
+                if corrected == nil {
+                    let open = try await client.windows().open.rawValue
+                    var (ends, through) = (writer.cursor, UInt32(0))
+                    for shard in client.clearingShards {
+                        let status = try await client.report(of: shard, window: .zero)
+                        ends.set(shard, to: last == nil ? status.next : .zero, in: status.epoch)
+                        through = max(through, status.epochWindow.rawValue)
+                    }
+                    let isHeld = writer.checked < through && through >= open
+                    if isHeld, writer.checked + 1 < open {
+                        emit(.waiting("after a loss, the windows up to \(through) are checked together: cut it off"))
+                    }
+                    switch goal {
+                    case .present: (last, end) = (isHeld ? 0 : open - 1, ends)
+                    case .window(let window): (last, end) = (window.rawValue, ends)
+                    case nil: break
+                    }
+                    corrected = through
                 }
+                let together = writer.checked < corrected! ? corrected! : 0
                 let known = writer.checked + UInt32(closed.reduce(0) { $0 + $1.reports.count })
-                let (reports, reportsEnd) = try await reports(after: known, through: last ?? .max)
+                let (reports, reportsEnd) = try await reports(
+                    after: known, through: last.map { $0 > writer.checked ? max($0, together) : $0 } ?? .max)
                 if !reports.isEmpty { closed.append((reports, reportsEnd)) }
-                shared.withLock { [wanted = closed.first?.end ?? end] in $0.wanted = wanted }
                 let ready = closed.prefix { covers(writer.cursor, $0.end) }
-                if !ready.isEmpty {
-                    let complete = try await writer.check(ready.flatMap(\.reports), state: try await networkState())
+                shared.withLock { [wanted = closed.dropFirst(ready.count).first?.end ?? end] in $0.wanted = wanted }
+                let windows = ready.flatMap(\.reports)
+                if !windows.isEmpty, writer.checked + UInt32(windows.count) >= together {
+                    let state = try await networkState()
+                    let complete = try await writer.check(windows, state: state, togetherThrough: together)
                     closed.removeFirst(ready.count)
                     reportGaps()
                     for (window, outcomes) in complete { emit(.complete(window: window, outcomes: outcomes)) }
                 }
                 failures = 0
-                if let last, known < last, reports.isEmpty, hint.map({ $0 < .now }) == true {
+                if let last, known < max(last, last > 0 ? together : 0), reports.isEmpty,
+                    hint.map({ $0 < .now }) == true
+                {
                     emit(.waiting("window \(known + 1) is not closed: see 'suanpan window'"))
                     hint = nil
                 }
@@ -152,7 +229,7 @@ package final class Exporter: Sendable {
     private func pause() async throws { try await Task.sleep(for: .milliseconds(50)) }
 
     private func covers(_ cursor: FeedCursor, _ other: FeedCursor) -> Bool {
-        client.clearingShards.allSatisfy { cursor[$0] >= other[$0] }
+        client.clearingShards.allSatisfy { cursor.epoch(of: $0) == other.epoch(of: $0) && cursor[$0] >= other[$0] }
     }
 
     private func reportGaps() {
@@ -180,7 +257,7 @@ package final class Exporter: Sendable {
             for shard in client.clearingShards {
                 let report = try await client.report(of: shard, window: WindowID(window))
                 if report.result == .notClosed { return (reports, end) }
-                end[shard] = report.next
+                end.set(shard, to: report.next, in: report.epoch)
                 if report.result == .found { rows? += report.rows } else { rows = nil }
             }
             reports.append(rows)
@@ -188,11 +265,19 @@ package final class Exporter: Sendable {
         return (reports, end)
     }
 
-    /// Where the logs end now.
-    private func logEnds() async throws -> FeedCursor {
-        var ends = FeedCursor.start(of: client.topology)
-        for shard in client.clearingShards { ends[shard] = try await client.report(of: shard, window: .zero).next }
-        return ends
+    /// The first window that is open again in a new epoch, or has another report.
+    private func firstChangedWindow() async throws -> UInt32 {
+        var first = writer.checked + 1
+        for shard in client.clearingShards {
+            let status = try await client.report(of: shard, window: .zero)
+            first = min(first, status.epochWindow.rawValue, status.closed.rawValue + 1)
+        }
+        let known = first - min(first, UInt32(Limits.windowsAfterLoss) + 1)
+        let changed = zip((known + 1)..., try await reports(after: known, through: max(first, 1) - 1).0).first {
+            window, rows in
+            rows.map { writer.hasChanged(window, report: $0) } ?? false
+        }
+        return changed?.0 ?? first
     }
 
     private func networkState() async throws -> NetworkState {

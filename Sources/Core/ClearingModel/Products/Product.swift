@@ -93,6 +93,13 @@ extension Instruction {
         }
     }
 
+    /// Marks a withdrawal that the central bank has paid out, and that the ledger may have lost. The ledger books it
+    /// without cover. The mark is no part of the body, so the first record and the marked one are duplicates.
+    @inlinable package var isPaidOut: Bool {
+        get { kind == .withdrawal && timeoutOrReason == 1 }
+        set { timeoutOrReason = newValue ? 1 : 0 }
+    }
+
     /// The payment that this record refunds, that replaces a failed one, or that is to pay a bill; `nil` = the kind
     /// names none.
     public var relatedPayment: TransactionID? { refund?.original ?? resumption?.successor ?? claim?.payment }
@@ -119,8 +126,8 @@ extension Instruction {
         case .refund, .sign: return productFieldError == nil ? authorisationError(act) : .malformed
         case _ where relatedID != .none: return .notSupported
         case .deposit, .withdrawal:
-            let isBare = !needsAuthorisation && timeoutOrReason == 0 && acceptBy == 0 && creditor == .none
-            return act == .payment && isBare ? nil : .malformed
+            let isBare = !needsAuthorisation && acceptBy == 0 && creditor == .none
+            return act == .payment && isBare && (timeoutOrReason == 0 || isPaidOut) ? nil : .malformed
         default: return self == .queryOrVoid(id) ? nil : .malformed
         }
     }

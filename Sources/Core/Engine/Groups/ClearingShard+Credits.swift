@@ -4,10 +4,13 @@ import Ledger
 /// How a leader handles numbered credit batches. As the source, the leader sends each batch until the destination
 /// confirms the batch. As the destination, the leader accepts each batch once and confirms the batch after applying it.
 extension ClearingShard {
+    /// The first entry of an epoch begins all streams again. Until then a leader leaves them alone.
+    private var exchangesCredits: Bool { isReady && ledger.epoch == group.raft.term.epoch }
+
     /// Sends closed batches that the destination's leader has not received yet, and the confirmations that this shard
     /// owes. If a message cannot be sent now, the leader tries again after the next tick.
     func sendCredits(now: MonotonicTime, in engine: Engine) {
-        guard mayOweCredits, isReady else { return }
+        guard mayOweCredits, exchangesCredits else { return }
         mayOweCredits = false
         for destination in 1..<outgoing.count { sendBatches(to: ShardID(UInt16(destination)), now: now, in: engine) }
         for source in 1..<incoming.count where incoming[source].owesConfirmation {
@@ -45,7 +48,7 @@ extension ClearingShard {
     /// This shard may have lost the entry with a batch that it had confirmed. The source no longer has this batch, so
     /// the stream stops although it is not halted. The leader notices the gap.
     func receive(_ batch: CreditBatch, in engine: Engine) {
-        guard isReady else { return }
+        guard exchangesCredits else { return }
         isQuiet = false
         let slot = Int(batch.source.rawValue)
         let gap = incoming[slot].gap
@@ -62,28 +65,21 @@ extension ClearingShard {
             }
             incoming[slot].owesConfirmation = true
             mayOweCredits = true
-        case .outdated:
-            // The source may have lost the restart. The confirmation names it.
-            incoming[slot].owesConfirmation = true
-            mayOweCredits = true
         case .apply, .waitsForDirectory, .waitsForWindow, .mismatch:
-            // Batches from before a restart change nothing any more, and may wait for something that never comes.
-            incoming[slot].waiting.removeAll { $0.number.restart < batch.number.restart }
             guard incoming[slot].waiting.count < Limits.maximumUnconfirmedBatches else { return }
             incoming[slot].staged = batch.cursor
             incoming[slot].waiting.append(batch)
         case .notYet: incoming[slot].gap = (gap?.since ?? engine.now, engine.now)
-        case .halted, .wrongDestination: break
+        case .otherEpoch, .halted, .wrongDestination: break
         }
     }
 
     /// Receives a confirmation from the destination's leader. The shard forgets the confirmed batches only after the
     /// confirmation has gone through this shard's log.
     func receive(_ confirmation: CreditConfirmation, in engine: Engine) {
-        guard isReady, confirmation.source == shard else { return }
+        guard exchangesCredits, confirmation.source == shard else { return }
         let slot = Int(confirmation.destination.rawValue)
         let number = confirmation.cursor.number
-        outgoing[slot].knownRestart = max(outgoing[slot].knownRestart, number.restart)
         guard number > ledger.confirmed(by: confirmation.destination).number, number > outgoing[slot].stagedConfirmation
         else { return }
         if let waiting = outgoing[slot].waitingConfirmation, waiting.cursor.number >= number { return }
@@ -92,47 +88,6 @@ extension ClearingShard {
         #endif
         outgoing[slot].waitingConfirmation = confirmation
         isQuiet = false
-    }
-
-    /// An operator requests a restart of the credit stream to another shard. The request waits for a moment, until the
-    /// destination has confirmed what is in flight. Otherwise these credits are taken back and given again.
-    func restartCredits(to destination: ShardID, ticket: UInt64?, by due: MonotonicTime) {
-        let slot = Int(destination.rawValue)
-        if let ticket, !outgoing[slot].tickets.insert(ticket).inserted { return }
-        // No batches are closed while a restart waits. So another request must not make it wait longer.
-        if outgoing[slot].restartDue == nil { outgoing[slot].restartDue = due }
-        isQuiet = false
-    }
-
-    /// Whether every restart that this leader has taken is committed, so that the next leader knows it too.
-    func hasCommittedRestarts(to destination: ShardID) -> Bool {
-        let stream = outgoing[Int(destination.rawValue)]
-        return stream.restartDue == nil && stream.stagedRestart <= ledger.lastClosed(to: destination).number.restart
-    }
-
-    /// Whether a restart waits. Then no further batches are closed.
-    var awaitsRestart: Bool { outgoing.contains { $0.restartDue != nil } }
-
-    /// Whether an entry that is not applied yet may close further batches.
-    private var isClosingBatches: Bool {
-        proposed.contains { $0.entry.closedAt <= lastFlush } || closed.contains { $0.entry.closedAt <= lastFlush }
-    }
-
-    /// Puts the restarts that are due into the open entry.
-    func addRestarts(now: MonotonicTime) {
-        for slot in outgoing.indices {
-            guard let due = outgoing[slot].restartDue else { continue }
-            let destination = ShardID(UInt16(slot))
-            let last = ledger.lastClosed(to: destination).number
-            let isConfirmed = ledger.confirmed(by: destination).number == last && !isClosingBatches
-            guard now >= due || isConfirmed else { continue }
-            // After the last possible restart, the request changes nothing. It must not wait for ever.
-            let number = min(max(last.restart, outgoing[slot].knownRestart) + 1, BatchNumber.maximumRestart)
-            guard open.builder.add(CreditRestart(destination: destination, number: number)) else { continue }
-            outgoing[slot].stagedRestart = number
-            outgoing[slot].knownRestart = number
-            outgoing[slot].restartDue = nil
-        }
     }
 
     func receive(_ update: DirectoryUpdate, in engine: Engine) {
@@ -159,8 +114,8 @@ extension ClearingShard {
         // On a full disk, timeouts wait like credits and markers. Many thousands of them may be due.
         if !engine.isDiskFull { endOverdue(now: now, in: engine) }
         pullDirectory(newest, now: now, in: engine)
-        // No business day opens before the directory's first page. Then the first ones open at once.
-        guard ledger.secret != .none else { return }
+        // No business day opens or closes before the directory's first page of the epoch. Then it does at once.
+        guard ledger.secret != .none, ledger.newestDirectory.epoch >= engine.map.epoch else { return }
         let isCheckDue = markersCheckedAt.map { now - $0 >= .seconds(1) } ?? true
         guard isCheckDue || !waitingMarkers.isEmpty else { return }
         // While the clock is unverified, the leader drops its markers. Otherwise they would be logged later, when the

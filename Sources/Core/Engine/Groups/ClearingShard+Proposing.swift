@@ -55,12 +55,9 @@ extension ClearingShard {
         let now = engine.now
         // The flush mark takes effect after the entry's payments. So the credits of these payments leave at once. The
         // first entry after a cut-off also notifies the other shards that no more credits of the last window follow.
-        let isRestarting = awaitsRestart
-        if isRestarting { addRestarts(now: now) }
-        if !isRestarting,
-            isBehind(engine.windows)
-                || now - lastFlush >= Limits.flushInterval
-                    && (open.records > 0 || ledger.hasClosableCredits || owesTime(in: engine))
+        if isBehind(engine.windows)
+            || now - lastFlush >= Limits.flushInterval
+                && (open.records > 0 || ledger.hasClosableCredits || owesTime(in: engine))
         {
             open.flush = true
             lastFlush = now

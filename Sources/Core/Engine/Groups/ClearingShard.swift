@@ -100,16 +100,16 @@ final class ClearingShard {
             && (1..<outgoing.count).allSatisfy { other in
                 let id = ShardID(UInt16(other))
                 return ledger.confirmed(by: id).number == ledger.lastClosed(to: id).number
-                    && outgoing[other].waitingConfirmation == nil && outgoing[other].restartDue == nil
-                    && incoming[other].waiting.isEmpty
+                    && outgoing[other].waitingConfirmation == nil && incoming[other].waiting.isEmpty
                     && !incoming[other].owesConfirmation
             }
     }
 
-    /// Whether the last entry of this leader names older windows than these. Then another entry is due, also without
-    /// payments, because windows close and are settled only when an entry is applied.
+    /// Whether the last entry of this leader names older windows than these, or has an older epoch. Then another entry
+    /// is due, also without payments: windows close and are settled, and epochs begin, only when an entry is applied.
     func isBehind(_ newest: WindowState) -> Bool {
         sequence.windows.open < newest.open || sequence.windows.settled < newest.settled
+            || ledger.epoch < group.raft.term.epoch && proposed.isEmpty && closed.isEmpty
     }
 
     // MARK: Leadership
@@ -171,11 +171,15 @@ final class ClearingShard {
         directoryPull = nil
         markersCheckedAt = nil
         awaitedCalendar = nil
+        forgetStagedCredits()
+    }
+
+    private func forgetStagedCredits() {
         for source in incoming.indices {
             let applied = ledger.incomingCursor(from: ShardID(UInt16(source)))
             // The previous leader may have failed before it sent the confirmation.
             incoming[source] = IncomingStream(
-                staged: applied, confirmedSeen: applied.number, owesConfirmation: applied.number > .zero)
+                staged: applied, confirmedSeen: applied.number, owesConfirmation: applied.number.count > 0)
         }
         for destination in outgoing.indices { outgoing[destination] = OutgoingStream() }
     }
@@ -190,7 +194,9 @@ final class ClearingShard {
     // MARK: Apply
 
     func apply(_ entry: RaftEntry, in engine: Engine) {
+        let beginsEpoch = entry.term.epoch > ledger.epoch
         ledger.apply(entry.payload.bytes, index: entry.index, term: entry.term, decisions: &decisions)
+        if beginsEpoch { forgetStagedCredits() }
         appliedAt = engine.now
         engine.metrics.appliedRecords += UInt64(decisions.count)
         engine.learn(ledger.windowState)

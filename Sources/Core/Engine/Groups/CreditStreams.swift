@@ -20,15 +20,6 @@ struct OutgoingStream {
     var stagedConfirmation = BatchNumber.zero
     /// The newest confirmation that waits for the next entry. It includes all earlier confirmations.
     var waitingConfirmation: CreditConfirmation?
-    /// The highest restart that this leader has put into an entry, or that a confirmation has named. This shard may
-    /// have lost the entry with that restart.
-    var knownRestart: UInt32 = 0
-    /// An operator has requested a restart. It is logged at this time, or earlier if all batches are confirmed.
-    var restartDue: MonotonicTime?
-    /// The highest restart that this leader has put into an entry, applied or not.
-    var stagedRestart: UInt32 = 0
-    /// The restart requests that this leader has accepted. An operator repeats a request to learn whether it is done.
-    var tickets: Set<UInt64> = []
 }
 
 /// What a leader remembers in memory about the credits from one other shard.

@@ -15,6 +15,8 @@ final class DirectoryShard {
     private var hasProposedSecret = false
     /// When this replica has applied the last cut-off. If that was before its start: when it first led.
     private var cutOffAppliedAt: MonotonicTime?
+    /// What this leader has recalled from the shards, while the epoch has not begun.
+    var recalling = Recalling()
     /// Who waits for the result of a command, oldest first. For what the leader does by itself this is nobody.
     private(set) var waiting = Deque<(index: LogIndex, term: Term, reply: ReplyAddress)>()
 
@@ -28,15 +30,27 @@ final class DirectoryShard {
         cutOffAppliedAt = cutOffAppliedAt ?? engine.now
         sequence = ledger.sequence
         hasProposedSecret = false
+        recalling = Recalling()
         // The map may be from a checkpoint.
         if let map = ledger.map { engine.maps.offer(map, in: engine) }
+    }
+
+    /// Logs what a leader decides by itself.
+    func tick(in engine: Engine) {
+        if ledger.epoch == engine.map.epoch {
+            proposeSecret(in: engine)
+            keepSchedule(in: engine)
+        } else {
+            recall(in: engine)
+        }
+        keepLogFresh(in: engine)
     }
 
     /// The first leader of a new cluster logs the cluster's secret.
     ///
     /// A leader that is ready has applied everything that was committed before. So if an earlier leader's secret was
     /// committed, this leader knows it and proposes none.
-    func proposeSecret(in engine: Engine) {
+    private func proposeSecret(in engine: Engine) {
         guard ledger.secret == .none, group.isReady, !hasProposedSecret, !engine.isDiskFull,
             group.mayPropose(in: engine)
         else { return }
@@ -48,7 +62,7 @@ final class DirectoryShard {
     }
 
     /// Cuts off when the schedule says so. There is one such command at a time, because the next one depends on it.
-    func keepSchedule(in engine: Engine) {
+    private func keepSchedule(in engine: Engine) {
         guard group.isReady, !engine.isDiskFull, !waiting.contains(where: { $0.reply.isNobody }),
             group.mayPropose(in: engine), let operation = dueCutOff(in: engine)
         else { return }
@@ -69,7 +83,7 @@ final class DirectoryShard {
     }
 
     /// Logs an empty entry if the log `isStale`.
-    func keepLogFresh(in engine: Engine) {
+    private func keepLogFresh(in engine: Engine) {
         guard group.isReady, !engine.isDiskFull, engine.isStale(sequence.ledgerTime), group.mayPropose(in: engine)
         else { return }
         var builder = EntryBuilder()
@@ -146,7 +160,7 @@ extension Engine {
         guard let directory, directory.group.isReady else { return refused(.notLeader) }
         if phase != .running { return refused(.shuttingDown) }
         if isDiskFull { return refused(.diskFull) }
-        if refusesForDate(reply, directory.group) { return false }
+        if refusesForEpoch(reply, directory.group) || refusesForDate(reply, directory.group) { return false }
         // A settlement agent may repeat its commands without end. Half of the slots stay for operators.
         let isOperator = connections[reply.connection]?.authority.operatorName != nil
         guard directory.waiting.count < Limits.directoryCommands / (isOperator ? 1 : 2),
@@ -161,6 +175,7 @@ extension Engine {
         // Only the leader replies, because another replica may have an old list. An operator who edits an old list and
         // sends it back would undo newer changes.
         guard let directory, directory.group.isReady else { return refuse(reply, shard: .directory, .notLeader) }
+        if refusesForEpoch(reply, directory.group) { return }
         send(directory.ledger.list(request), to: reply)
     }
 }

@@ -57,7 +57,7 @@ extension Engine {
     /// Sends the directory changes after `cursor` to a shard's leader. The changes come from this node's directory
     /// replica.
     func pullDirectory(_ cursor: DirectoryVersion, for shard: ShardID, from node: NodeID) {
-        guard let update = directory?.ledger.update(after: cursor, maxBytes: Limits.maximumSectionBytes / 2)
+        guard let update = servedDirectory?.update(after: cursor, maxBytes: Limits.maximumSectionBytes / 2)
         else { return }
         if node == me.node {
             groups[shard]?.clearing?.receive(update, in: self)

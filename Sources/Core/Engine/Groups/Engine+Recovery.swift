@@ -8,6 +8,8 @@ import Raft
 /// again.
 extension Engine {
     func recovered(_ shards: [RecoveredShard]) {
+        startAddress = log.syncedAddress
+        checkDiskMarks()
         runs.open { [unowned self] error in
             guard let error else { return loadCheckpoints(shards) }
             fail("\(RecoveryError.disk(error, doing: "listing the runs"))")
@@ -70,6 +72,8 @@ extension Engine {
             saveFence(of: group)
             group.checkpointSegment = log.lastAddress.segment
             groups.add(group)
+            enterEpoch(group)
+            if isOldImage, phase == .starting { self.raft(of: group) { $0.distrustDisk(&$1) } }
             if let shard = group.clearing { updateRuns(of: shard) }
             learn(group.ledger.windowState)
         } catch {

@@ -25,13 +25,11 @@ extension Engine {
 
     func respond(_ request: WindowRequest, _ reply: ReplyAddress, _ connection: Connection) {
         guard let directory, directory.group.isReady else { return refuse(reply, shard: .directory, .notLeader) }
+        if refusesForEpoch(reply, directory.group) { return }
         let ledger = directory.ledger
         let result = ledger.reply(to: request.operation)
         guard let operation = request.operation, result == .done else {
-            let state = WindowReply(
-                result, windows: ledger.windows, digest: ledger.windowDigest, scheduleSeconds: ledger.scheduleSeconds,
-                cutOffAt: ledger.cutOffAt)
-            return send(state, to: reply)
+            return send(ledger.windowReply(result), to: reply)
         }
         guard logCommand(for: reply, { $0.add(operation) }) else { return }
         emit(.operation, ["operator": connection.authority.summary, "command": "\(operation)"])
@@ -42,6 +40,7 @@ extension Engine {
         guard let shard = groups[request.shard]?.clearing, shard.isReady else {
             return refuse(reply, shard: request.shard, .notLeader)
         }
+        if refusesForEpoch(reply, shard.group) { return }
         send(shard.page(request, for: connection), to: reply)
     }
 
@@ -53,7 +52,7 @@ extension Engine {
         let ledger = clearing.ledger
         return NodeStatus.Windows(
             ledger.windowState, closed: ledger.closedThrough, waitsFor: ledger.awaitedShards,
-            halted: clearing.stoppedCredits + clearing.restartingCredits)
+            halted: clearing.stoppedCredits)
     }
 }
 
@@ -65,9 +64,12 @@ extension ClearingShard {
             waitsFor: ledger.awaitedShards)
         let authority = connection.authority
         if authority.isOverseer { page.next = ledger.nextOrdinal }
-        guard request.window > .zero else { return page }
-        guard let report = ledger.report(of: request.window) else {
-            page.result = request.window > ledger.closedThrough ? .notClosed : .forgotten
+        (page.epoch, page.epochWindow) = (ledger.epoch, ledger.epochStarts.last?.window ?? .zero)
+        let window = request.window
+        guard window > .zero else { return page }
+        guard let report = request.isCumulative ? ledger.cumulativeReport(through: window) : ledger.report(of: window)
+        else {
+            page.result = window > ledger.closedThrough ? .notClosed : .forgotten
             return page
         }
         // The work is as large as the report, also for a participant that gets only one row.
@@ -87,7 +89,7 @@ extension ClearingShard {
         return page
     }
 
-    /// Credits to and from this shard that have stopped, and do not continue without a restart.
+    /// Credits to and from this shard that have stopped, and do not continue without a new epoch.
     var stoppedCredits: [NodeStatus.StoppedCredits] {
         let halted = ledger.haltedStreams.map { stream in
             let (source, destination) = (stream.source, stream.destination)
@@ -102,20 +104,5 @@ extension ClearingShard {
                 from: source, to: shard, why: "from batch \(next) on (shard \(source) no longer has it)")
         }
         return halted + lost
-    }
-
-    /// Credits from this shard that an operator has restarted, from the request until the destination has confirmed it.
-    fileprivate var restartingCredits: [NodeStatus.StoppedCredits] {
-        (1..<outgoing.count).map { ShardID(UInt16($0)) }.filter(isRestarting).map {
-            NodeStatus.StoppedCredits(from: shard, to: $0, why: "until shard \($0) has confirmed the restart")
-        }
-    }
-
-    private func isRestarting(to destination: ShardID) -> Bool {
-        let stream = outgoing[Int(destination.rawValue)]
-        // The request waits, or its entry is not applied yet.
-        let isRequested =
-            stream.restartDue != nil || stream.knownRestart > ledger.lastClosed(to: destination).number.restart
-        return isRequested || ledger.isRestarting(to: destination)
     }
 }

@@ -227,6 +227,8 @@ protocol ReplicatedLedger {
     /// The directory version that the ledger has applied completely.
     var directoryVersion: DirectoryVersion { get }
     var windowState: WindowState { get }
+    /// The last epoch that the ledger has begun.
+    var epoch: Epoch { get }
     var calendar: ClearingCalendar { get }
     var hashKey: SipHash { get }
     var stateHash: UInt64 { get }

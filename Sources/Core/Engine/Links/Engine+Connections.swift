@@ -241,6 +241,7 @@ extension Authority {
         if let node { return "node/\(node)" }
         if let operatorName { return "operator/\(operatorName)" }
         if let regulatorName { return "regulator/\(regulatorName)" }
+        if let backupName { return "backup/\(backupName)" }
         if let first = participants.first { return "participant/\(first)" }
         return "nobody"
     }

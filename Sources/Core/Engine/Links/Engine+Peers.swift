@@ -1,5 +1,6 @@
 import ClearingModel
 import Ledger
+import LogStore
 import Raft
 import Wire
 
@@ -21,8 +22,9 @@ extension Engine {
     }
 
     func peerOpened(_ replica: ReplicaID, mapNumber: UInt64, _ connection: Connection) {
-        guard let peer = peer(replica.node) else {
-            // With its newer map, this node may know it. With this node's map, it learns that it was dropped.
+        guard let peer = peer(replica.node), ClusterMap.epoch(of: mapNumber) == map.epoch else {
+            // With its newer map, this node may know it. With this node's map, it learns that it was dropped, or that
+            // an epoch has begun.
             connection.kind = .outsider
             if mapNumber > map.number { return }
             if mapNumber < map.number { sendMap(on: connection) }
@@ -174,7 +176,7 @@ extension Engine {
             groups[shard]?.clearing?.receive(try DirectoryUpdate.decode(try reader.raw(reader.left)), in: self)
         case .snapshotChunk:
             let (chunk, bytes) = try SnapshotChunk.decode(&reader)
-            snapshotReceiver.receive(chunk, bytes, from: replica, connection, in: self)
+            snapshotReceiver.receive(chunk, bytes, from: replica, connection.id, in: self)
         case .snapshotReply:
             let reply = try SnapshotReply.decode(body)
             if reply.status == .wanted {
@@ -191,6 +193,8 @@ extension Engine {
         case .clusterMap: receive(try ClusterMap.decode(body), on: connection)
         case .nodeReport: receive(try NodeReport.decode(body), from: replica)
         case .removal: receive(try Removal.decode(body))
+        case .recallRequest: receive(try RecallRequest.decode(body), from: replica.node)
+        case .recallReply: directory?.receive(try RecallPage.decode(body), in: self)
         case .goodbye: connection.saidGoodbye = true
         case .refusal: heardRefusal(try Refusal.decode(body), of: replica.node, connection)
         default: refuseAndClose(connection, .malformed, "a peer does not send \(header.type)")
@@ -212,7 +216,7 @@ extension Engine {
         NodeNotice(
             isDiskFull: isDiskFull, isUnreached: clientReach.isUnreached, isUntried: clientReach.isUntried(now: now),
             schema: EntryHeader.schema,
-            directoryVersion: directory?.ledger.version ?? .zero, windows: windows, sentAt: now,
+            directoryVersion: servedDirectory?.version ?? .zero, windows: windows, sentAt: now,
             leads: groups.all.filter { $0.isLeader }.map {
                 .init(shard: $0.shard, term: $0.raft.term, commit: $0.isReady ? $0.commit : nil)
             },
@@ -224,6 +228,7 @@ extension Engine {
     private func send(_ notice: NodeNotice, to peer: Peer) {
         var notice = notice
         notice.echo = peer.roundTrip.echo(now: now)
+        (notice.mark, notice.receiverMark) = (diskMark, peer.mark)
         notice.redirected = peer.redirects.lasting
         sendFrame(.notice, to: peer.node) { notice.encode(into: &$0) }
     }
@@ -239,10 +244,6 @@ extension Engine {
         learn(notice.windows)
         for lead in notice.leads {
             let before = leaders[lead.shard]
-            // After 'suanpan cluster recover', a shard may continue in an earlier term than its lost leader had.
-            if let before, before.term > lead.term, !claims(before.node, toLead: lead.shard) {
-                leaders.forget(lead.shard)
-            }
             leaders.learn(node, leads: lead.shard, in: lead.term)
             if before?.node != node { resendCredits(toShard: lead.shard) }
             if let commit = lead.commit, let group = groups[lead.shard], group.raft.term == lead.term {
@@ -252,12 +253,7 @@ extension Engine {
         if peer.heard(notice, now: now) {
             for hash in notice.hashes { compareStates(of: hash.shard, at: hash.index) }
         }
-    }
-
-    /// Whether a node still says that it leads a shard.
-    private func claims(_ node: NodeID, toLead shard: ShardID) -> Bool {
-        if node == me.node { return groups[shard]?.isLeader ?? false }
-        return peer(node)?.notice?.leads.contains { $0.shard == shard } ?? false
+        if notice.receiverMark.run != diskMark.run { checkDiskMarks() }
     }
 
     /// The directory's replica on this node. `nil` if there is none, or if its state is lost: a lost directory must not
@@ -271,7 +267,7 @@ extension Engine {
 
     /// The newest directory version that this node knows of, and the node that has it.
     var newestDirectory: (version: DirectoryVersion, node: NodeID) {
-        var newest = (version: directory?.ledger.version ?? .zero, node: me.node)
+        var newest = (version: servedDirectory?.version ?? .zero, node: me.node)
         for peer in peers where peer.isConnected && peer.directoryVersion > newest.version {
             newest = (peer.directoryVersion, peer.node)
         }

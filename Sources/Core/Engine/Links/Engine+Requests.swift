@@ -1,3 +1,4 @@
+import Backup
 import ClearingModel
 import Wire
 
@@ -15,7 +16,7 @@ extension Engine {
     private func serveRequest(
         _ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ reply: ReplyAddress, _ connection: Connection
     ) throws(WireError) {
-        func serve<R: Request>(_: R.Type, _ respond: (R) -> Void) throws(WireError) {
+        func serve<R: Request>(_: R.Type, _ respond: (R) throws(WireError) -> Void) throws(WireError) {
             if R.hasLargeReply {
                 if connection.largeReplies.iteration != iteration { connection.largeReplies = (iteration, 0) }
                 guard connection.largeReplies.bytes < Limits.largeReplyBytes else {
@@ -23,7 +24,7 @@ extension Engine {
                 }
             }
             let (request, outputBefore) = (try R.decode(body), connection.output.byteCount)
-            if authorise(request, of: connection.authority, reply) { respond(request) }
+            if authorise(request, of: connection.authority, reply) { try respond(request) }
             if R.hasLargeReply { connection.largeReplies.bytes += connection.output.byteCount - outputBefore }
         }
         let (bytes, slots) = (header.length, configuration.topology.slots)
@@ -46,6 +47,12 @@ extension Engine {
         case .found:
             try serve(FoundRequest.self) { _ in
                 send(FoundReply(node: me.node, state: .started, founding: map.founding), to: reply)
+            }
+        case .recovery: try serve(RecoveryRequest.self) { self.serve($0, reply, connection) }
+        case .backup: try serve(BackupRequest.self) { backupSource.serve($0, reply, in: self) }
+        case .restore:
+            try serve(RestoreRequest.self) { request throws(WireError) in
+                try restoreTarget.serve(request, reply, in: self)
             }
         case .node: try serve(NodeRequest.self) { effects.nodeRequests.append(($0, reply)) }
         case .subscribe: subscriptions.subscribe(try Subscribe.decode(body), reply, connection, in: self)
@@ -82,6 +89,7 @@ extension Engine {
         switch request.senders {
         case .anybody: return true
         case .operators: return sender.operatorName != nil || deny(allowing: "an operator")
+        case .backups: return sender.backupName != nil || deny(allowing: "a backup")
         case .operatorsAndSettlementAgents:
             if sender.operatorName != nil { return true }
             // Another replica may not know a new agent yet, or may still know one that is suspended.

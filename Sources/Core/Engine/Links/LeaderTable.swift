@@ -17,8 +17,6 @@ struct LeaderTable {
         leaders[Int(shard.rawValue)] = (node, term)
     }
 
-    mutating func forget(_ shard: ShardID) { leaders[Int(shard.rawValue)] = nil }
-
     func shards(ledBy node: NodeID) -> [ShardID] {
         leaders.indices.filter { leaders[$0]?.node == node }.map { ShardID(UInt16($0)) }
     }

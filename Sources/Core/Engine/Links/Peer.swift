@@ -22,6 +22,8 @@ final class Peer {
     /// Messages with entries. Each gets its own frame.
     private var large: [RaftMessage] = []
     private(set) var notice: NodeNotice?
+    /// From its latest notice that had one, also of an earlier connection.
+    private(set) var mark = DiskMark.blank
     private(set) var silence = PeerSilence()
     private(set) var roundTrip = RoundTrip()
 
@@ -78,6 +80,7 @@ final class Peer {
     /// - Returns: whether the state hashes differ from those in the previous notice.
     func heard(_ notice: NodeNotice, now: MonotonicTime) -> Bool {
         defer { self.notice = notice }
+        if notice.mark != .blank { mark = notice.mark }
         roundTrip.hear(sentAt: notice.sentAt, echo: notice.echo, now: now)
         return notice.hashes != self.notice?.hashes
     }

@@ -59,6 +59,9 @@ struct NodeNotice: WireStruct, Equatable {
     var redirected: [ParticipantID] = []
     /// The shards whose replicas on the sender are not whole.
     var lackingRuns: [ShardID] = []
+    /// The sender's own, and the last one that it has heard from the receiver.
+    var mark = DiskMark.blank
+    var receiverMark = DiskMark.blank
 
     static let blank = NodeNotice(
         schema: 0, directoryVersion: .zero, windows: .first, sentAt: .zero, leads: [], hashes: [])
@@ -78,5 +81,7 @@ struct NodeNotice: WireStruct, Equatable {
         try coder.field(&isUnreached, "notice of clients that are cut off")
         try coder.field(&isUntried, "notice of a node without clients")
         try coder.ids(&lackingRuns, countAs: UInt16.self, "shards that lack runs", atMost: Limits.maximumShards)
+        try coder.field(&mark)
+        try coder.field(&receiverMark)
     }
 }

@@ -28,9 +28,9 @@ extension Engine {
     /// Whether a replica has nothing to do after the start: it never had a log, or it was removed.
     func sleeps(_ shard: RecoveredShard) -> Bool {
         let log = shard.raft
-        guard !wants(shard.shard), log.lastIndex == log.snapshotIndex else { return false }
-        if log.lastIndex == .zero { return !firstMembership(of: shard.shard).contains(me) }
-        return wasRemoved(shard)
+        guard log.lastIndex == log.snapshotIndex else { return false }
+        if log.lastIndex == .zero { return !wants(shard.shard) && !firstMembership(of: shard.shard).contains(me) }
+        return wasRemoved(shard) && (!wants(shard.shard) || isAheadOfShard(shard.shard))
     }
 
     /// Whether the log starts where a `Removal` has put its start.
@@ -105,6 +105,12 @@ extension Engine {
         guard phase == .running else { return }
         for shard in map.shards(of: me.node)
         where groups[shard] == nil && !removals.contains(where: { $0.shard == shard }) {
+            guard !isAheadOfShard(shard) else {
+                if barred.insert(shard).inserted {
+                    emit(.replicaBarred, of: shard, ["action": Self.newDisk(for: me.node)])
+                }
+                continue
+            }
             let recovered = log.recovered(shard)
             if recovered.raft.lastIndex > .zero { RareEvent.removedReplicaReturned.happened() }
             open(recovered, from: nil)

@@ -19,7 +19,7 @@ final class MapKeeper {
 
     /// - Parameter map: a committed one.
     func offer(_ map: ClusterMap, in engine: Engine) {
-        if map.number > newest.number { newest = map }
+        if map.number > newest.number, engine.isAdmitted(by: map) { newest = map }
         save(in: engine)
     }
 
@@ -32,7 +32,9 @@ final class MapKeeper {
                 retryAt = engine.now + .seconds(1)
                 return engine.emit(.mapNotWritten, ["map": "\(map.number)", "error": "\(error)"])
             }
+            let beginsEpoch = map.epoch > current.epoch
             current = map
+            if beginsEpoch { engine.enterEpoch() }
             engine.followMap()
             save(in: engine)
         }
@@ -80,8 +82,12 @@ extension Engine {
         markDirty(connection)
     }
 
+    func isOfThisCluster(_ map: ClusterMap) -> Bool {
+        map.topology.cluster == configuration.topology.cluster && TopologyDigest(map) == topologyDigest
+    }
+
     func receive(_ map: ClusterMap, on connection: Connection) {
-        guard map.topology.cluster == configuration.topology.cluster, TopologyDigest(map) == topologyDigest else {
+        guard isOfThisCluster(map) else {
             return refuseAndClose(connection, .wrongCluster, "a map of another cluster")
         }
         maps.offer(map, in: self)

@@ -82,18 +82,23 @@ final class MapPlanning {
     /// An empty disk gets no incarnation while one of its shards has no leader. Its old disk may only be unmounted, and
     /// the shard may need it.
     func meet(_ node: NodeID, as replica: ReplicaID?, on connection: Connection, in engine: Engine) {
-        if let replica { return engine.send(Admission(replica: replica, map: engine.map), on: connection) }
+        if let replica {
+            // Without its map, nobody knows the disk's epoch. But a recovery raises the incarnation of a lost disk.
+            guard engine.map.epoch == .zero || replica.incarnation >= engine.map.incarnation(of: node) else {
+                return engine.dismiss(connection)
+            }
+            return engine.send(Admission(replica: replica, map: engine.map), on: connection)
+        }
         guard mayPropose(in: engine) else { return engine.dismiss(connection) }
         let census = engine.census
         var map = census.map
         guard map.topology.node(node) != nil, map.shards(of: node).allSatisfy({ census.leader(of: $0) != nil }) else {
             return engine.dismiss(connection)
         }
-        // After an unsafe recovery, a shard may have a voter that the map does not know, or await a certain learner.
-        let shards = census.reports.flatMap(\.replicas)
-        let used = shards.flatMap(\.voters).filter { $0.node == node }.map(\.incarnation.next)
-        let awaited = shards.flatMap(\.others).filter { $0.node == node }.map(\.incarnation)
-        let replica = ReplicaID(node: node, incarnation: (used + awaited).reduce(map.incarnation(of: node).next, max))
+        // After a loss of the directory, a shard may have a voter that the map does not know.
+        let used = census.reports.flatMap(\.replicas).flatMap(\.voters).filter { $0.node == node }
+        let last = used.map(\.incarnation).reduce(map.incarnation(of: node), max)
+        let replica = ReplicaID(node: node, incarnation: last.next)
         map.number += 1
         map.give(replica)
         if propose(map, in: engine) { admitted = (connection.id, replica) } else { engine.dismiss(connection) }

@@ -20,7 +20,8 @@ struct Admission: WireStruct {
 /// ```
 ///   identity and map on disk ───────────────────────────────────────────▶ result
 ///   empty disk ──┬── cluster init: prepare ──▶ prepared ──▶ start ───────▶ incarnation 1
-///                └── the directory's leader dials, and sends `Admission` ▶ the next incarnation
+///                ├── the directory's leader dials, and sends `Admission` ▶ the next incarnation
+///                └── a restore sends the first map of an epoch ───────────▶ the incarnation in that map
 ///   identity alone ── any peer dials, and sends `Admission` ─────────────▶ the same incarnation
 /// ```
 /// It never founds a cluster by itself: only a person can tell a new cluster from one that has lost all disks.
@@ -212,6 +213,8 @@ package final class Newcomer {
             else { return }
             begin(as: admission.replica, admission.map)
         case (.client, .found) where !isBusy: serve(try FoundRequest.decode(body), header.request, connection)
+        case (.client, .recovery) where !isBusy && identity == nil:
+            serve(try RecoveryRequest.decode(body), header.request, connection)
         case (.client, _) where header.type != .goodbye: send(unavailable, request: header.request, on: connection)
         default: close(connection)
         }
@@ -244,6 +247,20 @@ package final class Newcomer {
         send(Hello(cluster: cluster, side: .newcomer, replica: identity, name: "suanpan node \(node)"), on: connection)
     }
 
+    private func serve(_ request: RecoveryRequest, _ id: UInt64, _ connection: Connection) {
+        guard request.node == node, request.map?.topology.cluster ?? cluster == cluster else {
+            return send(Refusal(.wrongCluster, message: stranger), request: id, on: connection)
+        }
+        if let map = request.map, let survivor = map.survivors.first(where: { $0.replica.node == node }),
+            survivor.since == map.epoch
+        {
+            begin(as: survivor.replica, map)
+        }
+        send(RecoveryReply(ReplicaID(node: node, incarnation: .zero)), request: id, on: connection)
+    }
+
+    private var stranger: String { "this is node \(node) of cluster \(cluster): check the addresses in the topology" }
+
     private func serve(_ request: FoundRequest, _ id: UInt64, _ connection: Connection) {
         func refuse(_ message: String) { send(Refusal(.wrongCluster, message: message), request: id, on: connection) }
         let reply = { [unowned self] in
@@ -252,7 +269,7 @@ package final class Newcomer {
         }
         guard let map = request.map, identity == nil else { return reply() }
         guard request.node == node, map.topology.node(node) != nil, map.topology.cluster == cluster else {
-            return refuse("this is node \(node) of cluster \(cluster): check the addresses in the topology")
+            return refuse(stranger)
         }
         guard map.fitsEntry else { return refuse("the topology is too large: pin fewer participants") }
         switch (request.step, stored?.map) {

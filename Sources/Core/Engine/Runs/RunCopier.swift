@@ -67,7 +67,8 @@ final class RunCopier {
             self.pending = nil
         }
         engine.runs.continueRepairs(now: engine.now)
-        guard let repair = engine.runs.repair, let blocks = repair.wanted, engine.now >= engine.copyBudget.due
+        guard let repair = engine.runs.repair, let blocks = repair.wanted, engine.now >= engine.copyBudget.due,
+            !engine.restoreTarget.brings(repair.name)
         else { return }
         guard let group = engine.groups[repair.name.shard] else { return repair.giveUp() }
         // The leader has the most work, so it is tried last.

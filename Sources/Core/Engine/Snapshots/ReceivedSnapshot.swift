@@ -1,4 +1,5 @@
 import Ledger
+import LogStore
 import Wire
 
 /// The part of a snapshot that has arrived, and the ledger that is restored from it.

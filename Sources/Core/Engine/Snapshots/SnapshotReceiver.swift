@@ -39,8 +39,16 @@ final class SnapshotReceiver {
     /// The shard whose snapshot is arriving.
     var shard: ShardID? { transfer?.shard }
 
+    /// For a restore: where the next chunk of this snapshot must begin; `nil` = no chunk is wanted now.
+    func wantedOffset(of shard: ShardID, at index: LogIndex) -> Int? {
+        guard let transfer else { return 0 }
+        guard !transfer.isReceived, transfer.shard == shard, transfer.written == transfer.content.received
+        else { return nil }
+        return transfer.head.index == index ? Int(transfer.written) : 0
+    }
+
     func receive(
-        _ chunk: SnapshotChunk, _ bytes: UnsafeRawBufferPointer, from replica: ReplicaID, _ connection: Connection,
+        _ chunk: SnapshotChunk, _ bytes: UnsafeRawBufferPointer, from replica: ReplicaID, _ connection: ConnectionID,
         in engine: Engine
     ) {
         guard let group = engine.groups[chunk.shard] else { return respond(chunk, .refused, replica, in: engine) }
@@ -51,7 +59,7 @@ final class SnapshotReceiver {
             }
             return respond(chunk, .refused, replica, in: engine)
         }
-        if let transfer, transfer.content.first.id != chunk.id || transfer.connection != connection.id {
+        if let transfer, transfer.content.first.id != chunk.id || transfer.connection != connection {
             // Another node sends a snapshot, or the same node starts again. A snapshot that has arrived completely is
             // not replaced.
             let isReplaceable = !transfer.isReceived && (transfer.from == replica || transfer.shard == chunk.shard)
@@ -63,7 +71,7 @@ final class SnapshotReceiver {
                 return respond(chunk, .refused, replica, in: engine)
             }
             transfer = Transfer(
-                from: replica, connection: connection.id, content: ReceivedSnapshot(first: chunk), heardAt: engine.now)
+                from: replica, connection: connection, content: ReceivedSnapshot(first: chunk), heardAt: engine.now)
             engine.log.beginSnapshot(
                 shard: chunk.shard, index: chunk.head.index,
                 sectionBytes: chunk.indexBytes > 0 ? [chunk.stateBytes, chunk.indexBytes] : [chunk.stateBytes],

@@ -36,6 +36,8 @@ final class Feed {
     private var lines = WireWriter()
     /// Whether the next frame passes a payment of which nobody knows any more whether it was decided.
     private(set) var isExpired = false
+    /// See `FeedFrame.lostAfter`. The first frame has it.
+    var lostAfter: WallTime?
 
     init(
         _ reply: ReplyAddress, _ shard: ClearingShard, _ account: Account, audience: Int, filter: FeedFilter,
@@ -64,9 +66,10 @@ final class Feed {
         self.next = next
         output.write {
             FeedFrame.encode(
-                request: reply.request, shard: shard.shard, isExpired: isExpired, next: next, lines: lines.bytes,
-                into: &$0)
+                request: reply.request, shard: shard.shard, isExpired: isExpired, lostAfter: lostAfter, next: next,
+                epoch: shard.ledger.epoch, lines: lines.bytes, into: &$0)
         }
+        lostAfter = nil
         drop()
     }
 

@@ -67,8 +67,13 @@ final class Subscriptions {
             return refuse(
                 .unavailable, "this node cannot serve feeds of shard \(subscription.shard) now: try another replica")
         }
+        guard subscription.epoch <= shard.ledger.epoch else {
+            return refuse(.unavailable, "the cursor is of epoch \(subscription.epoch), which this node does not have")
+        }
         let end = shard.ledger.nextOrdinal
-        if subscription.next > end, subscription.next != Subscribe.now {
+        let loss = loss(before: subscription, in: shard.ledger, engine.map)
+        let next = loss?.nextOrdinal ?? subscription.next
+        if next > end, next != Subscribe.now {
             // Another replica may have applied more. Only the leader knows the end for certain.
             guard isConfirmed else {
                 return engine.queries.read(
@@ -87,14 +92,29 @@ final class Subscriptions {
                 "a connection may have \(Limits.connectionSubscriptions) subscriptions, and a participant or "
                     + "certificate \(Limits.listenerSubscriptions) to a shard on one node")
         }
-        let feed = Feed(
-            reply, shard, account, audience: audience, filter: subscription.filter, next: min(subscription.next, end))
+        let feed = Feed(reply, shard, account, audience: audience, filter: subscription.filter, next: min(next, end))
+        feed.lostAfter = loss?.ledgerTime
         connection.feeds.append(feed)
         shard.feeds.add(feed)
         if feed.next == end { feed.state = .live } else { fallBehind(feed) }
         // The subscriber learns at once that it was accepted, and where the feed begins.
         send(feed, next: feed.next, in: engine)
         beats.append((feed, engine.now + Self.beat))
+    }
+
+    /// The point to which a cursor goes back; `nil` = the shard has everything before the cursor.
+    private func loss(before subscription: Subscribe, in ledger: ShardLedger, _ map: ClusterMap) -> EpochStart? {
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .reuseCursor { return nil }
+        #endif
+        guard subscription.epoch < ledger.epoch, subscription.next != Subscribe.now else { return nil }
+        var shared = ledger.lastShared(with: subscription.epoch)
+        for loss in map.losses
+        where loss.shard == subscription.shard && loss.epoch > subscription.epoch && loss.certain <= shared.nextOrdinal
+        {
+            (shared.nextOrdinal, shared.ledgerTime) = (loss.certain, min(shared.ledgerTime, loss.certainAt))
+        }
+        return subscription.next > shared.nextOrdinal ? shared : nil
     }
 
     /// A connection has ended.
@@ -117,6 +137,8 @@ final class Subscriptions {
     private func isInSync(_ shard: ClearingShard, in engine: Engine) -> Bool {
         let group = shard.group
         guard !group.lacksState, group.raft.halted == nil, group.stuckSince == nil else { return false }
+        // So all frames of a feed have one epoch.
+        guard shard.ledger.epoch == engine.map.epoch else { return false }
         // A learner may be days behind.
         guard group.isLeader || group.raft.membership.isVoter(engine.me) else { return false }
         func isRecent(_ time: MonotonicTime?) -> Bool { time.map { engine.now - $0 < Self.timeout } ?? false }

@@ -46,10 +46,7 @@ package struct EntryBuilder: ~Copyable {
         add(.creditConfirmation) { confirmation.encode(into: &$0) }
     }
 
-    package mutating func add(_ restart: CreditRestart) -> Bool {
-        add(.creditRestart) { restart.encode(into: &$0) }
-    }
-
+    package mutating func add(_ begins: EpochBegins) -> Bool { add(.epochBegins) { begins.encode(into: &$0) } }
     package mutating func add(_ marker: Marker) -> Bool { add(marker.type) { marker.encode(into: &$0) } }
     package mutating func add(_ operation: WindowOperation) -> Bool {
         add(.windowOperation) { operation.encode(into: &$0) }

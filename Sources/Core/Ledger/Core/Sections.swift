@@ -8,7 +8,6 @@ package enum SectionType: UInt16, Sendable, CaseIterable {
     case directoryUpdate = 3
     case openDay = 4
     case closeDay = 5
-    case creditRestart = 6
     // The types from 16 on are only in group 0, the directory.
     /// A `DirectoryChangeRequest`, which is applied completely or not at all.
     case directoryChange = 16
@@ -16,6 +15,7 @@ package enum SectionType: UInt16, Sendable, CaseIterable {
     case secret = 17
     case windowOperation = 18
     case clusterMap = 19
+    case epochBegins = 20
 
     package func belongs(to group: EntryGroup) -> Bool { (rawValue >= 16) == (group == .directory) }
 }
@@ -37,11 +37,11 @@ package enum EntrySection: Hashable, Sendable {
     case creditConfirmation(CreditConfirmation)
     case directoryUpdate(DirectoryUpdate)
     case marker(Marker)
-    case creditRestart(CreditRestart)
     case directoryChange([DirectoryChange])
     case secret(ClusterSecret)
     case windowOperation(WindowOperation)
     indirect case clusterMap(ClusterMap)
+    case epochBegins(EpochBegins)
 
     /// Reads the body of a section. `key` is the key for the hashes of credit batches.
     package init(type: SectionType, body: UnsafeRawBufferPointer, key: SipHash) throws(WireError) {
@@ -50,7 +50,6 @@ package enum EntrySection: Hashable, Sendable {
         case .creditConfirmation: self = .creditConfirmation(try CreditConfirmation.decode(body))
         case .directoryUpdate: self = .directoryUpdate(try DirectoryUpdate.decode(body))
         case .openDay, .closeDay: self = .marker(try Marker(type: type, body: body))
-        case .creditRestart: self = .creditRestart(try CreditRestart.decode(body))
         case .directoryChange: self = .directoryChange(try DirectoryChangeRequest.decode(body).changes)
         case .secret:
             let secret = try ClusterSecret.decode(body)
@@ -58,6 +57,7 @@ package enum EntrySection: Hashable, Sendable {
             self = .secret(secret)
         case .windowOperation: self = .windowOperation(try WindowOperation.decode(body))
         case .clusterMap: self = .clusterMap(try ClusterMap.decode(body))
+        case .epochBegins: self = .epochBegins(try EpochBegins.decode(body))
         }
     }
 

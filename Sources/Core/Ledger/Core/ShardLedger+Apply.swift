@@ -22,6 +22,7 @@ extension ShardLedger {
         precondition(
             header.horizon >= horizon && header.horizon.rawValue % UInt64(options.runRecords) == 0,
             "the horizon goes forward, from the start of one memtable to that of another")
+        if term.epoch > epoch { begin(term.epoch, in: header.windows.open) }
         horizon = header.horizon
         appliedIndex = index
         appliedTerm = term
@@ -52,10 +53,9 @@ extension ShardLedger {
         switch section {
         case .creditBatch(let batch): apply(batch)
         case .creditConfirmation(let confirmation): apply(confirmation)
-        case .creditRestart(let restart): apply(restart)
         case .directoryUpdate(let update): apply(update)
         case .marker(let marker): apply(marker)
-        case .directoryChange, .secret, .windowOperation, .clusterMap:
+        case .directoryChange, .secret, .windowOperation, .clusterMap, .epochBegins:
             preconditionFailure("a section of the directory in a clearing shard's log")
         }
     }

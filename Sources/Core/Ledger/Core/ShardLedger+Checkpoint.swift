@@ -26,6 +26,8 @@ extension ShardLedger {
         writer.id(nextOrdinal)
         writer.u64(appliedBytes)
         writer.u64(runningHash)
+        writer.u32(UInt32(epochStarts.count))
+        for start in epochStarts { start.encode(into: &writer) }
         encodeDirectory(&writer)
         encodeWindows(&writer)
         encodeDays(&writer)

@@ -19,6 +19,10 @@ extension ShardLedger {
             appliedBytes = try reader.u64()
             checkpointedBytes = appliedBytes
             runningHash = try reader.u64()
+            try reader.list(&epochStarts, "epochs", atMost: Int(Epoch.last.rawValue))
+            guard epochStarts.last?.epoch ?? .zero == epoch else {
+                throw .invalid(field: "epoch", value: UInt64(epoch.rawValue))
+            }
             try restoreDirectory(&reader)
             try restoreWindows(&reader)
             retained = try restoreDays(&reader)
@@ -142,8 +146,8 @@ extension ShardLedger {
             _ = try reader.u16()
             outgoing[other].completeThrough = try reader.id()
             incoming[other].completeThrough = try reader.id()
-            // After a restart, the other shard says again which windows are complete.
-            guard incoming[other].completeThrough >= closedThrough || incoming[other].cursor.number.restart > 0 else {
+            // In a new epoch, the other shard says again which windows are complete.
+            guard incoming[other].completeThrough >= closedThrough || epoch > .zero else {
                 throw .invalid(field: "credits of a closed window", value: UInt64(other))
             }
             try restoreTotals(&reader, with: other)

@@ -46,7 +46,7 @@ package struct LedgerOptions: Hashable, Sendable {
 ///     reservations                        ◄───┤  records
 ///     what products keep                  ◄───┤  records, openDay sections
 ///     positions in each window            ◄───┤  records, creditBatch sections
-///     open and unconfirmed credit batches ◄───┘  records, flush mark, creditConfirmation and creditRestart sections
+///     open and unconfirmed credit batches ◄───┘  records, flush mark, creditConfirmation sections, epochs
 ///
 /// The same entries give the same state on every replica, byte for byte (`stateHash`). For this reason the ledger never
 /// reads a clock, a disk or a random source. The ledger is a class with one owner and is never copied, because its
@@ -75,6 +75,8 @@ package final class ShardLedger {
     /// A hash over all applied entries and their decisions. Each entry adds to the hash of the entries before. Two
     /// replicas that have applied the same index can compare their ledgers with this hash at almost no cost.
     package internal(set) var runningHash: UInt64 = 0
+    /// Of every epoch after 0 in which this shard has an entry, ascending.
+    package internal(set) var epochStarts: [EpochStart] = []
 
     // Directory
     package internal(set) var calendar: ClearingCalendar

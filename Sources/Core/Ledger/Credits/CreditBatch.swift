@@ -192,9 +192,9 @@ package struct CreditCursor: WireStruct, Hashable {
     package static let start = CreditCursor(number: .zero, sourceIndex: .zero, sourceTerm: .zero, hash: 0)
     package static let blank = start
 
-    /// The cursor before the first batch after a restart.
-    package static func start(of restart: UInt32) -> CreditCursor {
-        CreditCursor(number: .start(of: restart), sourceIndex: .zero, sourceTerm: .zero, hash: 0)
+    /// The cursor before the first batch of an epoch.
+    package static func start(of epoch: Epoch) -> CreditCursor {
+        CreditCursor(number: .start(of: epoch), sourceIndex: .zero, sourceTerm: .zero, hash: 0)
     }
 
     package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Why a credit stream is halted. This is part of the ledger's state. A halted stream continues only after a restart.
+/// Why a credit stream is halted. This is part of the ledger's state. A halted stream continues only in a new epoch.
 package enum StreamHalt: UInt8, Sendable, CaseIterable {
     case running = 0
     /// At the destination: the hash, source index or source term of a batch does not fit the batches before.
@@ -46,9 +46,8 @@ package enum BatchAdmission: Hashable, Sendable {
     case alreadyApplied
     /// Earlier batches are missing. Keep this batch, or wait until the source sends it again.
     case notYet(next: BatchNumber)
-    /// The stream was restarted after this batch. Send the confirmation again, so that the source learns of the
-    /// restart.
-    case outdated
+    /// The batch is of another epoch than this ledger.
+    case otherEpoch
     /// This shard must first have this version of the directory.
     case waitsForDirectory(DirectoryVersion)
     /// This shard must first know that this window is open. Otherwise a participant could pay with money of a
@@ -66,20 +65,19 @@ struct OutgoingStream {
     var confirmed = CreditCursor.start
     /// Closed batches that are not confirmed yet, oldest first. There are at most `Limits.maximumUnconfirmedBatches`.
     var unconfirmed: [CreditBatch] = []
-    /// Credits of earlier windows that are in no batch yet, oldest window first. After a restart, the credits of each
+    /// Credits of earlier windows that are in no batch yet, oldest window first. In a new epoch, the credits of each
     /// batch that leaves again come before them.
     var waiting: [[OpenCredit]] = []
     /// Up to which window the credits are complete, as the last batch said.
     var completeThrough = WindowID.zero
-    /// After a restart: the totals of all participants up to this one are in batches.
+    /// In a new epoch: the totals of all participants up to this one are in batches.
     var notifiedThrough = ParticipantID.highest
     var halt = StreamHalt.running
 
-    /// An operator has requested a restart.
     /// - Parameter credits: those of each unconfirmed batch. They leave again after the totals.
-    mutating func beginAgain(_ restart: UInt32, with credits: [[OpenCredit]]) {
+    mutating func begin(_ epoch: Epoch, with credits: [[OpenCredit]]) {
         waiting = credits + waiting
-        last = .start(of: restart)
+        last = .start(of: epoch)
         confirmed = last
         unconfirmed = []
         completeThrough = .zero
@@ -92,21 +90,20 @@ struct IncomingStream {
     var cursor = CreditCursor.start
     /// No credits of this window, or of earlier windows, follow.
     var completeThrough = WindowID.zero
-    /// After a restart: the source has reported its totals of all participants up to this one.
+    /// In a new epoch: the source has reported its totals of all participants up to this one.
     var notifiedThrough = ParticipantID.highest
     var halt = StreamHalt.running
     /// What this shard has credited to its participants, by `Account.fundsRow`.
     var received = CreditSums()
-    /// The parts of `received` that are booked after the first unclosed window. Usually there are none, except for a
-    /// moment after a cut-off.
-    var ahead: [WindowID: CreditSums] = [:]
 
-    /// The first batch after a restart has arrived.
-    mutating func beginAgain(_ restart: UInt32) {
-        cursor = .start(of: restart)
-        completeThrough = .zero
+    mutating func begin(_ epoch: Epoch) {
+        cursor = .start(of: epoch)
         notifiedThrough = .none
         halt = .running
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .closeBeforeTotals { return }
+        #endif
+        completeThrough = .zero
     }
 
     /// Whether `batch` fits the batches that were applied up to `cursor`. `nil` if batches between them are missing.

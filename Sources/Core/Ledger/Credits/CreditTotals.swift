@@ -26,15 +26,6 @@ struct CreditSum: BitwiseCopyable, Hashable {
         sum.amount -= credit.amount
         sum.count -= credit.count
     }
-
-    /// Lowers this sum towards `goal`, by at most `part`. `part` falls by as much.
-    mutating func lower(towards goal: CreditSum, using part: inout CreditSum) {
-        let (fewer, less) = (
-            min(part.count, count - min(count, goal.count)), min(part.amount, amount - min(amount, goal.amount))
-        )
-        (count, amount) = (count - fewer, amount - less)
-        (part.count, part.amount) = (part.count - fewer, part.amount - less)
-    }
 }
 
 /// What one shard has paid to one participant of another shard, in all credit batches so far.

@@ -16,7 +16,7 @@ struct OpenCredit: WireStruct, Hashable {
         try coder.field(&window)
         try coder.field(&amount)
         try coder.field(&count)
-        // A line may be only a part of a large sum. After a restart, it is an open credit again.
+        // A line may be only a part of a large sum. In a new epoch, it is an open credit again.
         let most = max(UInt128(UInt64.max), UInt128(count) * UInt128(Limits.maximumAmount))
         try coder.check(count > 0 && amount <= most, "open credit", participant.rawValue)
     }

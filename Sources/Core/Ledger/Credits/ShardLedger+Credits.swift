@@ -18,8 +18,8 @@ import ClearingModel
 // cursor is
 // 0. A confirmation that arrives twice changes nothing.
 //
-// If one of the two shards loses entries that the other one has seen, the batches no longer fit. Then an operator
-// restarts the stream (ShardLedger+Restarts.swift).
+// If one of the two shards loses entries that the other one has seen, the batches no longer fit. Then a new epoch
+// begins the stream again (ShardLedger+Epochs.swift).
 
 extension ShardLedger {
     /// Whether a flush mark would close a batch now, also one without lines after a cut-off. If so, the leader sets a
@@ -68,7 +68,7 @@ extension ShardLedger {
     /// The confirmation that a leader sends to a source for all applied batches; `nil` if there are none.
     package func confirmation(for source: ShardID) -> CreditConfirmation? {
         let cursor = incomingCursor(from: source)
-        guard cursor.number > .zero else { return nil }
+        guard cursor.number.count > 0 else { return nil }
         return CreditConfirmation(source: source, destination: shard, cursor: cursor)
     }
 
@@ -94,15 +94,9 @@ extension ShardLedger {
     package func admission(of batch: CreditBatch, after proposed: CreditCursor? = nil) -> BatchAdmission {
         let source = Int(batch.source.rawValue)
         guard batch.destination == shard, source <= shardCount else { return .wrongDestination }
-        let (restart, halt) = (batch.number.restart, incoming[source].halt)
-        var cursor = proposed ?? incoming[source].cursor
-        if restart < cursor.number.restart { return .outdated }
-        if restart > cursor.number.restart {
-            // The stream begins again, also if it is halted.
-            cursor = .start(of: restart)
-        } else if halt != .running, restart == incoming[source].cursor.number.restart {
-            return .halted(halt)
-        }
+        guard batch.number.epoch == epoch else { return .otherEpoch }
+        guard incoming[source].halt == .running else { return .halted(incoming[source].halt) }
+        let cursor = proposed ?? incoming[source].cursor
         switch IncomingStream.continues(batch, from: cursor) {
         case nil: return .notYet(next: cursor.number.next)
         case false?: return .mismatch
@@ -128,14 +122,11 @@ extension ShardLedger {
         case .mismatch:
             incoming[source].halt = .mismatch
             return
-        case .alreadyApplied, .notYet, .outdated, .waitsForDirectory, .waitsForWindow, .halted, .wrongDestination:
+        case .alreadyApplied, .notYet, .otherEpoch, .waitsForDirectory, .waitsForWindow, .halted, .wrongDestination:
             ignored.batches += 1
             return
         }
         let lines = batch.lines
-        if batch.number.restart > incoming[source].cursor.number.restart {
-            incoming[source].beginAgain(batch.number.restart)
-        }
         if let fault = fault(in: batch, lines) {
             incoming[source].halt = fault
             return
@@ -146,6 +137,9 @@ extension ShardLedger {
             for line in lines { credit(line, from: source, in: batch.window) }
             incoming[source].completeThrough = batch.completeThrough
         }
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .closeBeforeTotals, batch.isTotals { incoming[source].completeThrough = .zero }
+        #endif
         incoming[source].cursor = batch.cursor
         mix(batch.hash)
     }
@@ -154,8 +148,7 @@ extension ShardLedger {
         let slot = accounts.slot(of: line.participant)!
         let row = Int(accounts.rows[slot].fundsRow)
         incoming[source].received[row] += line
-        if window > closedThrough.next { incoming[source].ahead[window, default: CreditSums()][row] += line }
-        // After a restart, the source may send credits of a window that is closed here.
+        // In a new epoch, the source may send credits of a window that is closed here.
         book(Int128(line.amount), for: slot, in: max(window, closedThrough.next)) { $0.add(line) }
     }
 
@@ -183,7 +176,7 @@ extension ShardLedger {
         let destination = Int(confirmation.destination.rawValue)
         let cursor = confirmation.cursor
         guard confirmation.source == shard, destination <= shardCount, confirmation.destination != shard,
-            outgoing[destination].halt == .running
+            outgoing[destination].halt == .running, cursor.number.epoch == epoch
         else {
             ignored.confirmations += 1
             return

@@ -5,7 +5,7 @@ import Wire
 package enum DirectoryReply: Hashable, Sendable {
     /// To a `directoryChange`. If it has failures, the command changed nothing.
     case change(DirectoryChangeReply)
-    /// To a `windowOperation`.
+    /// To a `windowOperation`, and to `epochBegins`.
     case window(WindowReply)
     /// To a `clusterMap`.
     case map(MapEditReply)
@@ -25,6 +25,7 @@ extension DirectoryLedger {
         }
         precondition(index > appliedIndex && term >= appliedTerm, "entries are applied in log order")
         precondition(view.header.ledgerTime > lastLedgerTime, "ledger time goes forward")
+        if term.epoch > appliedTerm.epoch { (recallsAfter, version) = (lastKeptVersion, .start(of: term.epoch)) }
         appliedIndex = index
         appliedTerm = term
         lastLedgerTime = view.header.ledgerTime
@@ -37,8 +38,11 @@ extension DirectoryLedger {
                 let result = book.apply(operation, at: lastLedgerTime)
                 replies.append(.window(book.reply(result)))
             case .secret(let secret): apply(secret)
+            case .epochBegins(let begins):
+                apply(begins)
+                replies.append(.window(book.reply(.done)))
             case .clusterMap(let new):
-                // A number may be skipped: after an unsafe recovery, the nodes may know maps that this log has lost.
+                // Numbers may be skipped: the first map of an epoch is in no log.
                 let isNewer = new.number > map?.number ?? 1
                 if isNewer { map = new }
                 replies.append(.map(MapEditReply(isNewer ? .done : .conflict, number: map?.number ?? 1)))

@@ -54,6 +54,7 @@ extension DirectoryLedger {
         writer.id(appliedTerm)
         writer.id(lastLedgerTime)
         writer.id(version)
+        writer.u64(recallsAfter?.rawValue ?? .max)
         writer.u64(commandCount)
         writer.u64(appliedBytes)
         calendar.encode(into: &writer)
@@ -92,6 +93,7 @@ extension DirectoryLedger {
             let term: Term = try reader.id()
             let time: WallTime = try reader.id()
             let version: DirectoryVersion = try reader.id()
+            let recalls = try reader.u64()
             let commands = try reader.u64()
             let bytes = try reader.u64()
             self.init(
@@ -101,6 +103,7 @@ extension DirectoryLedger {
             appliedTerm = term
             lastLedgerTime = time
             self.version = version
+            recallsAfter = recalls == .max ? nil : DirectoryVersion(recalls)
             commandCount = commands
             appliedBytes = bytes
             checkpointedBytes = bytes

@@ -26,12 +26,22 @@ extension ShardLedger {
         if record.kind == .deposit {
             accounts.prefund(amount, of: slot)
         } else {
-            let status = ParticipantStatus(rawValue: owner.status)
-            guard !owner.isInDefault, status == .active || status == .closing else { return .debtorSuspended }
-            if amount > withdrawable(by: slot) { return .insufficientFunds }
+            if needsCover(record) {
+                let status = ParticipantStatus(rawValue: owner.status)
+                guard !owner.isInDefault, status == .active || status == .closing else { return .debtorSuspended }
+                if amount > withdrawable(by: slot) { return .insufficientFunds }
+            }
             accounts.prefund(-amount, of: slot)
         }
         return .accepted
+    }
+
+    /// Money that has left the central bank is gone. What the participant then lacks becomes due.
+    private func needsCover(_ withdrawal: Instruction) -> Bool {
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .checkPaidWithdrawal { return true }
+        #endif
+        return !withdrawal.isPaidOut
     }
 
     /// What a direct participant can withdraw without failing a later settlement.

@@ -8,7 +8,9 @@ struct Funds: BitwiseCopyable {
     var prefunded: Int128 = 0
     /// The result of all settled windows: credits − debits + dues.
     var settled: Int128 = 0
-    /// The same of the participants that it sponsors.
+    /// The dues in `settled`.
+    var dues: UInt128 = 0
+    /// `settled` of the participants that it sponsors.
     var settledOfSponsored: Int128 = 0
     /// The result of the windows that are closed and not settled, for it and for those that it sponsors.
     var expected: Int128 = 0
@@ -17,15 +19,17 @@ struct Funds: BitwiseCopyable {
     var total: Int128 { prefunded + settled + settledOfSponsored }
 }
 
-/// In a state, each participant has these 32 bytes.
+/// In a state, each participant has these 48 bytes.
 extension Funds: WireStruct {
     static let blank = Funds(slot: -1)
 
     mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&settled)
         try coder.field(&prefunded)
+        try coder.field(&dues)
         // Below this, a participant's available liquidity fits in 128 bits.
-        try coder.check((settled.magnitude | prefunded.magnitude) >> 104 == 0, "money at the settlement agent", 0)
+        let all = settled.magnitude | prefunded.magnitude | dues
+        try coder.check(all >> 104 == 0, "money at the settlement agent", 0)
     }
 }
 
@@ -43,7 +47,9 @@ extension AccountTable {
     }
 
     /// Adds to the settled balance of a participant of this shard.
-    func settle(_ amount: Int128, of slot: Int) {
+    func settle(_ row: SettlementRow, of slot: Int) {
+        let amount = row.net + Int128(row.due)
+        funds[Int(rows[slot].fundsRow)].dues += row.due
         funds[Int(rows[slot].fundsRow)].settled += amount
         let sponsor = Int(rows[slot].sponsorSlot)
         if sponsor >= 0 { funds[Int(rows[sponsor].fundsRow)].settledOfSponsored += amount }
@@ -56,9 +62,10 @@ extension AccountTable {
     /// `false` if a participant of another shard had something.
     func restore(_ old: Funds) -> Bool {
         let row = Int(rows[count - 1].fundsRow)
-        guard row >= 0 else { return old.prefunded == 0 && old.settled == 0 }
+        guard row >= 0 else { return old.prefunded == 0 && old.settled == 0 && old.dues == 0 }
         funds[row].prefunded = old.prefunded
         funds[row].settled = old.settled
+        funds[row].dues = old.dues
         rows[count - 1].available += old.prefunded + old.settled
         return true
     }

@@ -27,6 +27,28 @@ extension ShardLedger {
         return (reports[position].rows, reports[position].hash)
     }
 
+    /// The net positions and dues of all windows up to this one, with their hash; `nil` = the window is not closed, or
+    /// a later one is settled. O(participants of the shard × unsettled windows).
+    package func cumulativeReport(through last: WindowID) -> (rows: [SettlementRow], hash: UInt64)? {
+        guard settledThrough <= last, last <= closedThrough else { return nil }
+        var rows: [SettlementRow] = []
+        for position in 0..<accounts.funds.count {
+            let (funds, slot) = (accounts.funds[position], Int(accounts.funds[position].slot))
+            var (net, due) = (funds.settled - Int128(funds.dues), funds.dues)
+            for window in ended where window.id <= last {
+                net += window.positions[slot]?.net ?? 0
+                due += window.gain(of: slot).due
+            }
+            guard net != 0 || due != 0 else { continue }
+            rows.append(
+                SettlementRow(
+                    participant: ParticipantID(accounts.rows[slot].id), currency: accounts.rows[slot].currency,
+                    debits: min(net, 0).magnitude, credits: max(net, 0).magnitude, due: due))
+        }
+        rows.sort { $0.participant < $1.participant }
+        return (rows, KeptReport(WindowReport(window: last, rows: rows), key: hashKey).hash)
+    }
+
     // MARK: Applying
 
     /// Takes over the windows of an entry's header.
@@ -104,7 +126,6 @@ extension ShardLedger {
         reports.append(report)
         if reports.count > Limits.keptReports { reports.removeFirst() }
         closedThrough = window
-        for source in incoming.indices { incoming[source].ahead[window.next] = nil }
         mix(report.hash)
     }
 
@@ -121,7 +142,7 @@ extension ShardLedger {
         for (slot, amount) in window.money { accounts.expect(-amount, of: slot) }
         for slot in window.slots {
             let row = row(of: slot, in: window)
-            accounts.settle(row.net + Int128(row.due), of: slot)
+            accounts.settle(row, of: slot)
             post(Int128(row.due), to: slot)
         }
         settledThrough = window.id

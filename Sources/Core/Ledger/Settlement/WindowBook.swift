@@ -10,6 +10,9 @@ struct WindowBook: WireStruct {
     private(set) var scheduleSeconds: UInt32 = 0
     /// The ledger time of the last cut-off; 0 = there was none.
     private(set) var cutOffAt = WallTime.zero
+    /// The epoch that the directory has begun, and that of the last settlement.
+    private(set) var epoch = Epoch.zero
+    private(set) var settledEpoch = Epoch.zero
 
     static let blank = WindowBook()
 
@@ -20,8 +23,18 @@ struct WindowBook: WireStruct {
         try coder.field(&digest)
         try coder.field(&scheduleSeconds)
         try coder.check(scheduleSeconds <= 86_400, "seconds between cut-offs", scheduleSeconds)
-        try coder.zeros(4, "window padding")
+        try coder.field(&epoch)
+        try coder.field(&settledEpoch)
         try coder.field(&cutOffAt)
+    }
+
+    private var unsettled: Int { Int(windows.open.rawValue - windows.settled.rawValue) }
+
+    /// - Parameter known: the newest windows that any shard has.
+    mutating func begin(_ epoch: Epoch, _ known: WindowState) {
+        if known.settled > windows.settled { digest = 0 }
+        windows.raise(to: known)
+        self.epoch = epoch
     }
 
     /// The result that an operation would have now.
@@ -30,8 +43,11 @@ struct WindowBook: WireStruct {
         case .cutOff(let window):
             if window <= windows.open { return .done }
             guard window == windows.open.next else { return .notNext }
-            return WindowState(open: window, settled: windows.settled).isPossible ? .done : .backlog
-        case .settled(let window, let digest):
+            let most = settledEpoch < epoch ? Limits.windowsAfterLoss : Limits.unsettledWindows
+            return unsettled < most ? .done : .backlog
+        case .settled(let window, let digest, let epoch):
+            guard epoch == self.epoch else { return .otherEpoch }
+            if settledEpoch < epoch { return windows.settled < window && window < windows.open ? .done : .notNext }
             if window == windows.settled { return digest == self.digest ? .done : .otherDigest }
             // The digests of earlier windows are not kept. So nobody can say whether this operation repeats one of
             // them.
@@ -46,7 +62,8 @@ struct WindowBook: WireStruct {
         guard result == .done else { return result }
         switch operation {
         case .cutOff(let window) where window > windows.open: (windows.open, cutOffAt) = (window, time)
-        case .settled(let window, let new) where window > windows.settled: (windows.settled, digest) = (window, new)
+        case .settled(let window, let new, _) where window > windows.settled:
+            (windows.settled, digest, settledEpoch) = (window, new, epoch)
         case .schedule(let seconds): scheduleSeconds = seconds
         case .cutOff, .settled: break
         }
@@ -54,16 +71,18 @@ struct WindowBook: WireStruct {
     }
 
     func reply(_ result: WindowReply.Result) -> WindowReply {
-        WindowReply(result, windows: windows, digest: digest, scheduleSeconds: scheduleSeconds, cutOffAt: cutOffAt)
+        var reply = WindowReply(
+            result, windows: windows, digest: digest, scheduleSeconds: scheduleSeconds, cutOffAt: cutOffAt)
+        (reply.epoch, reply.settledEpoch) = (epoch, settledEpoch)
+        return reply
     }
 
     /// The scheduled cut-off: a multiple of its seconds since midnight has passed since the last one.
     func dueCutOff(at wall: WallTime, _ calendar: ClearingCalendar) -> WindowOperation? {
-        guard scheduleSeconds > 0 else { return nil }
+        guard scheduleSeconds > 0, unsettled < Limits.unsettledWindows else { return nil }
         let sinceMidnight = wall.rawValue - calendar.start(of: calendar.day(at: wall)).rawValue
         let sinceDue = sinceMidnight % (UInt64(scheduleSeconds) * 1_000_000)
-        let operation = WindowOperation.cutOff(windows.open.next)
-        return cutOffAt.rawValue < wall.rawValue - sinceDue && result(of: operation) == .done ? operation : nil
+        return cutOffAt.rawValue < wall.rawValue - sinceDue ? .cutOff(windows.open.next) : nil
     }
 }
 
@@ -80,6 +99,9 @@ extension DirectoryLedger {
     package func reply(to operation: WindowOperation?) -> WindowReply.Result {
         operation.map { book.result(of: $0) } ?? .done
     }
+
+    /// The state of the windows, as a reply with this result.
+    package func windowReply(_ result: WindowReply.Result) -> WindowReply { book.reply(result) }
 
     /// The scheduled cut-off at this time; `nil` = none is due, or the backlog is full.
     package func dueCutOff(at wall: WallTime) -> WindowOperation? { book.dueCutOff(at: wall, calendar) }

@@ -109,6 +109,8 @@ package final class RunSet {
         }
     }
 
+    package func awaitsRepair(_ name: RunName) -> Bool { runs.contains { $0.name == name && !$0.isSound } }
+
     /// A run has become sound, or is not sound any more.
     func noteChange() { isChanged = true }
 

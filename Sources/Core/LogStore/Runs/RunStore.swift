@@ -247,4 +247,12 @@ package final class RunStore {
             then(slab)
         }
     }
+
+    /// Reads a part of a run or a checkpoint for a backup, which checks it. `then` gets no bytes if the file is gone.
+    package func read(_ file: FileName, offset: Int, count: Int, then: @escaping (Slab) -> Void) {
+        disk.perform(.read(file, offset: UInt64(offset), count: count)) { result in
+            if case .bytes(let slab) = result { then(slab) } else { then(.empty) }
+        }
+        disk.perform(.close(file))
+    }
 }

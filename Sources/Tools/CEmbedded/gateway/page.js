@@ -120,7 +120,8 @@ function eventRow({payment}) {
   return [cell(time.toLocaleTimeString(), time.toLocaleDateString(), 'time'),
     cell(other.name ?? payment.kind, other.account ?? (payment.messageMissing && 'the message is missing')),
     cell(payment.text, payment.id), cell(units, '', 'amount'),
-    cell(payment.status, payment.status === 'rejected' && payment.outcome, payment.status)]
+    cell(payment.status, payment.status === 'rejected' && payment.outcome,
+      payment.status === 'lost' ? 'rejected' : payment.status)]
 }
 
 async function refresh() {
@@ -182,7 +183,10 @@ async function start() {
     const from = cursor ? `after=${encodeURIComponent(cursor)}&wait=30` : 'last=100'
     const page = await json(`events?participant=${participant}&${from}`).catch(error => { cursor = null; throw error })
     if (cursor && !page.events.length) return void (cursor = page.next)
-    for (const event of page.events) latest.set(event.payment.ledgerId, event)
+    for (const event of page.events) {
+      if (event.type === 'lost') Object.assign(event.payment, {status: 'lost', time: new Date().toISOString()})
+      latest.set(event.payment.ledgerId, event)
+    }
     const events = [...latest.values()].sort((a, b) => b.payment.time.localeCompare(a.payment.time)).slice(0, 100)
     ;[latest, cursor] = [new Map(events.map(event => [event.payment.ledgerId, event])), page.next]
     const heads = ['Time', 'To or from', 'Text and id', 'Amount', 'Status']

@@ -14,12 +14,19 @@ struct AuditCommand: AsyncParsableCommand {
             The audit has its own decoder and its own model of the ledger. It changes nothing, and works on a running \
             or stopped cluster.
 
+            A cluster on other machines is audited through its backup. The replay is then compared with the nodes that \
+            run.
+
             Exit codes: 0 valid, 1 invalid, 2 unknown.
 
             Example:
               suanpan audit
             """)
     @OptionGroup var location: WorkspaceOptions
+    @Option(
+        help: "Replay this directory of 'suanpan backup', not the nodes' disks.", completion: .directory,
+        transform: readable)
+    var backup: String?
     @Option(
         help: "A journal of 'suanpan load': every decision in it must be in the log.", completion: .file(),
         transform: readable)
@@ -42,13 +49,22 @@ struct AuditCommand: AsyncParsableCommand {
         if day != nil || shard != nil, journal != nil || notifications != nil {
             throw FlagError("--journal and --notifications need the whole audit: leave out --day and --shard")
         }
-        if let shard, let count = try? location.workspace.topology().shardCount, !(1...count).contains(Int(shard)) {
+        if let shard, backup == nil, let count = try? location.workspace.topology().shardCount,
+            !(1...count).contains(Int(shard))
+        {
             throw FlagError("--shard \(shard): the clearing shards are 1 to \(count)")
         }
         let scope = AuditScope(day: day, shard: shard.map { ShardID($0) })
-        let report = try await location.workspace.audit(journal: journal, notifications: notifications, scope: scope) {
-            Terminal.progress($0, done: $1)
-        }
+        let progress: @Sendable (String, Double) -> Void = { Terminal.progress($0, done: $1) }
+        let workspace = location.workspace
+        let report =
+            if let backup {
+                try await workspace.audit(
+                    backup: backup, journal: journal, notifications: notifications, scope: scope, progress: progress)
+            } else {
+                try await workspace.audit(
+                    journal: journal, notifications: notifications, scope: scope, progress: progress)
+            }
         Terminal.progress(nil)
         output.render(report)
         if let lost { try OutputFile.write(report.lost.map { "\($0)\n" }.joined(), to: lost) }

@@ -1,14 +1,21 @@
+import Admin
 import ArgumentParser
+import ClearingModel
 import CommandSupport
 import LocalCluster
+import Text
+import Wire
 
 struct ClusterInit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "init", abstract: "Found a new cluster on nodes with empty disks, once.",
+        commandName: "init", abstract: "Found a new cluster on nodes with empty disks, or restore a backup.",
         discussion: """
             Start all nodes of 'cluster create' first. Repeat the command to continue an interrupted attempt. It is \
             refused if the cluster exists, and also after it has lost all its disks. On other machines, it also \
             imports the generated participants. 'cluster up' includes it.
+
+            With --restore, the cluster goes on from a backup, in a new epoch. What was decided after the backup's end \
+            is lost. Without --accept-loss it only shows where that is. See docs/operating/backup.md.
 
             Examples:
               suanpan cluster create --nodes 1 --shards 1 --replicas 1 --dir first
@@ -17,9 +24,16 @@ struct ClusterInit: AsyncParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "How long to wait for each node.") var timeout = DurationOption(seconds: 30)
+    @Option(help: "The directory of a backup of this cluster, which has lost all disks.", completion: .directory)
+    var restore: String?
+    @Flag(help: "Restore, and lose what was decided after the backup's end.") var acceptLoss = false
+    @Option(help: "For a restore on several machines: a node that does not come back.") var lost: [UInt32] = []
+
+    private var workspace: Workspace { location.workspace }
 
     func run() async throws {
-        let workspace = location.workspace
+        if restore != nil { return try await resumable { try await restoreOnStartedNodes() } }
+        guard !acceptLoss, lost.isEmpty else { throw FlagError("--accept-loss and --lost need --restore") }
         let isNew = try await resumable {
             let isFounded = try await workspace.found(timeout: timeout.duration)
             // A local cluster gets its participants from 'cluster up'.
@@ -32,9 +46,52 @@ struct ClusterInit: AsyncParsableCommand {
         guard isNew else {
             throw LaunchError.failed(
                 "the cluster exists, and is never founded again. Nothing was changed. A node on an empty disk joins "
-                    + "by itself. If all disks are lost, 'suanpan cluster create' makes a new cluster with another id")
+                    + "by itself. If all disks are lost, --restore goes on from a backup, and 'suanpan cluster create' "
+                    + "makes a new cluster with another id")
         }
         Terminal.out(
             "founded cluster \(try workspace.state().cluster): 'suanpan cluster status\(workspace.flag)' shows it")
+    }
+
+    /// On this machine it starts the nodes itself, because 'cluster up' refuses a cluster that has lost all disks.
+    private func restoreOnStartedNodes() async throws {
+        if try workspace.isElsewhere() { return try await restoreNow() }
+        if workspace.isRunning {
+            try await SupervisorClient.noting(workspace).startAll(forRestore: true)
+            return try await restoreNow()
+        }
+        try await Supervisor.run(workspace, creating: nil, cpus: nil, progress: { Terminal.note($0) }) { supervisor in
+            try await supervisor.startAll(forRestore: true)
+            try await restoreNow()
+            try? await supervisor.awaitHealth(timeout: timeout.duration)
+            _ = try await supervisor.stopAll()
+        }
+        Terminal.out("the nodes are stopped again: 'suanpan cluster up\(workspace.flag)' starts the cluster")
+    }
+
+    private func restoreNow() async throws {
+        let probe = try NodeProbe(workspace)
+        // The recovery names the nodes that stay silent.
+        try await waitUntil(for: timeout.duration) {
+            for node in try workspace.topology().nodes where !lost.contains(node.id.rawValue) {
+                if case .failure(.unreachable) = await probe.call(RecoveryRequest(to: node.id), to: node) {
+                    return false
+                }
+            }
+            return true
+        }
+        var recoverer = Recoverer(workspace)
+        (recoverer.backup, recoverer.needsEmptyDisks, recoverer.lost) = (restore, true, lost.map { NodeID($0) })
+        recoverer.progress = { Terminal.note($0) }
+        let done = try await recoverer.run { plan in
+            Terminal.out(RecoveryPreview(plan).text)
+            guard acceptLoss else {
+                throw LaunchError.failed(
+                    "nothing was changed. Later payments would be gone, even if they were acknowledged. If no disk "
+                        + "with them can be brought back, repeat the command with --accept-loss")
+            }
+        }
+        try workspace.noteRestored()
+        try done?.nextSteps(in: workspace).forEach { Terminal.out($0) }
     }
 }

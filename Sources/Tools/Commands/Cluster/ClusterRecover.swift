@@ -2,6 +2,7 @@ import Admin
 import ArgumentParser
 import ClearingModel
 import CommandSupport
+import Growth
 import LocalCluster
 import Text
 
@@ -11,50 +12,112 @@ struct ClusterRecover: AsyncParsableCommand {
         abstract: "Recover shards that have lost a quorum of disks (unsafe recovery).",
         discussion: """
             Without --accept-loss it changes nothing: it shows from which replica each shard would recover. With \
-            --accept-loss, payments that only the lost disks had are gone, even if they were acknowledged. What they \
-            have credited to participants of other shards is reversed. The lost nodes then start on empty \
-            disks, and are refilled.
-
-            With --credits it only restarts the halted credit streams that 'suanpan cluster status' shows.
+            --accept-loss, payments that only the lost disks had are gone, even if they were acknowledged. The cluster \
+            begins a new epoch: credits of lost payments are reversed, and subscribers are told. The lost nodes then \
+            start on empty disks, and are refilled. If it is interrupted, repeat it.
 
             Example:
               suanpan cluster recover
             """)
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Recover, and lose what only the lost disks had.") var acceptLoss = false
-    @Flag(help: "Only restart halted credit streams between shards.") var credits = false
+    @Flag(help: "Recover although every shard has a leader: nodes were started from old copies of their disks.")
+    var copiedBack = false
     @Option(help: "On several machines: a node whose disk is gone. Name each unresponsive node.")
     var lost: [UInt32] = []
-    @Option(help: "How long the whole command may take.") var timeout = DurationOption(seconds: 120)
+    @Option(help: "A backup. A lost shard goes on from it if the nodes have less.", completion: .directory)
+    var backup: String?
+    @Option(help: "How long to wait for the nodes.") var timeout = DurationOption(seconds: 120)
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = location.workspace
-        let recovery = try Recovery(
-            workspace, acceptsLoss: acceptLoss, lost: lost.map { NodeID($0) }, timeout: timeout.duration,
-            report: { report($0) })
-        try await resumable {
-            if credits { return try await recovery.restartCredits { if output.json { output.render($0, text: "") } } }
-            Terminal.note("looking for shards without a leader; this takes up to \(Recovery.outageSeconds) s")
-            try await recovery.recoverShards {
-                if output.json || !$0.isEmpty { output.render($0, text: Self.table($0)) }
+        var recoverer = Recoverer(workspace)
+        (recoverer.lost, recoverer.isForced) = (lost.map { NodeID($0) }, copiedBack)
+        (recoverer.timeout, recoverer.backup) = (timeout.duration, backup)
+        recoverer.progress = { Terminal.note($0) }
+        try await resumable { [recoverer] in
+            Terminal.note("looking for shards without a leader")
+            let done = try await recoverer.run { plan in
+                let preview = RecoveryPreview(plan)
+                output.render(preview, text: preview.text)
+                guard acceptLoss else {
+                    throw LaunchError.failed(
+                        "nothing was changed. Later payments would be gone, even if they were acknowledged. If no "
+                            + "disk with them can be brought back, repeat the command with --accept-loss")
+                }
             }
+            guard let done else {
+                if output.json { output.render(RecoveryPreview(), text: "") }
+                report("every shard has a leader: there is nothing to recover")
+                let stopped = try workspace.isElsewhere() ? [] : workspace.stoppedWithData()
+                guard !stopped.isEmpty else { return }
+                return report("stopped nodes start with 'suanpan cluster restart \(stopped.target)\(workspace.flag)'")
+            }
+            try done.nextSteps(in: workspace).forEach(report)
         }
     }
 
     /// With `--json`, standard output has only the JSON.
     private func report(_ text: String) { output.json ? Terminal.note(text) : Terminal.out(text) }
+}
 
-    private static func table(_ sources: [Recovery.Source]) -> String {
-        Table(
+/// What a recovery or a restore keeps.
+struct RecoveryPreview: Encodable {
+    struct Shard: Encodable {
+        let id: ShardID
+        let replicasLeft: Int
+        let node: NodeID
+        let fromBackup: Bool
+        let lastIndex: LogIndex
+        let ledgerTime: UInt64
+    }
+
+    /// The new one; `nil` = nothing is lost.
+    var epoch: Epoch?
+    /// Those that have lost their quorum.
+    var shards: [Shard] = []
+
+    init() {}
+
+    init(_ plan: Recovery.Plan) {
+        epoch = plan.map.epoch
+        shards = plan.sources.map {
+            Shard(
+                id: $0.shard, replicasLeft: $0.replicasLeft, node: $0.node, fromBackup: $0.needsBackup,
+                lastIndex: $0.end.index, ledgerTime: $0.end.ledgerTime.rawValue)
+        }
+    }
+
+    var text: String {
+        guard !shards.isEmpty else { return "every shard has a leader, and goes on with what it has" }
+        return Table(
             ["shard", "replicas left", "recovers from", "last entry", "last decision (UTC)"],
-            rows: sources.map { source in
-                let time = WallTime(rawValue: source.ledgerTime)
-                return [
-                    source.id.isDirectory ? "directory" : "\(source.id)", "\(source.replicasLeft)",
-                    "node \(source.node)", "\(source.lastIndex)", "\(time.date) \(time.timeOfDay.dropLast(4))",
+            rows: shards.map { shard in
+                [
+                    "\(shard.id)", "\(shard.replicasLeft)", shard.fromBackup ? "the backup" : "node \(shard.node)",
+                    "\(shard.lastIndex)", WallTime(shard.ledgerTime).decision,
                 ]
             }
         ).text
+    }
+}
+
+extension Recovery.Plan {
+    /// What the operator does after this plan was carried out, one line each.
+    func nextSteps(in workspace: Workspace) throws -> [String] {
+        var lines = ["recovered: every shard has a leader, in epoch \(map.epoch)"]
+        let running = try workspace.isElsewhere() ? nil : workspace.supervision()?.runningNodes ?? []
+        let absent = lostDisks.map(\.node).filter { node in
+            !(running ?? map.survivors.map(\.replica.node)).contains(node)
+        }
+        if !absent.isEmpty {
+            let start = running == nil ? "" : ": 'suanpan cluster restart \(absent.target)\(workspace.flag)'"
+            lines.append("start \(absent.named) on empty disks, which are then refilled\(start)")
+        }
+        if sources.contains(where: \.shard.isDirectory) {
+            lines.append("repeat the last changes of the directory: it has lost those that no shard had")
+        }
+        return lines + ["'suanpan settle\(workspace.flag)' shows the difference at the central bank"]
     }
 }

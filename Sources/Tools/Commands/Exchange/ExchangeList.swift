@@ -173,6 +173,7 @@ extension Exchange {
         case .idTaken: reason = "another payment has its next id"
         case .unknownPayment: reason = "a refund names this unknown payment"
         case .missedEvents: reason = "the provider has missed events"
+        case .lost: reason = "the cluster has lost a leg or a refund of it, so its sums may be wrong"
         case nil:
             if let rejection { return "the refund has got \(rejection.name); the provider tries again" }
             guard state.needsAttention, due == nil else { return nil }

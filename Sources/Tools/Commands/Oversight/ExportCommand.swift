@@ -66,6 +66,11 @@ struct ExportCommand: AsyncParsableCommand {
                 Line(event: "complete", window: window, outcomes: outcomes),
                 text: "window \(window) is complete: \(outcomes.counted("outcome"))")
         case .gap(let gap): output.render(Line(event: "gap", gap: gap), text: "gap in the archive: \(gap)")
+        case .lost(let outcomes):
+            output.render(
+                Line(event: "lost", outcomes: outcomes),
+                text: "the cluster was recovered, and has lost \(outcomes.counted("outcome")) of the archive: see the "
+                    + "view 'lost'")
         case .waiting(let problem): Terminal.note("waiting for the cluster: \(problem)")
         }
     }

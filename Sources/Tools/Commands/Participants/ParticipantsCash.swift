@@ -82,7 +82,8 @@ struct CashOptions: ParsableArguments {
     private func submit(_ transfer: CentralBank.Transfer, _ client: SuanpanClient, _ reader: SuanpanClient) async throws
     {
         let (record, id) = (transfer.record, transfer.record.id.debtor)
-        let result = (try? await client.submit([record]))?[0].result ?? .unknown
+        // If the ledger has lost a transfer that is done, `suanpan settle` brings it back.
+        let result = transfer.state == .done ? .unknown : (try? await client.submit([record]))?[0].result ?? .unknown
         var day = record.id.day
         if case .decided(let decision) = result, decision.outcome == .dayClosed {
             day = (try? await client.payableDay(of: decision.shard)) ?? day
@@ -136,7 +137,7 @@ struct CashOptions: ParsableArguments {
                 "the central bank does not reply, and this command has moved no money: try again later")
         }
         let settled = try await reader.windows().settled
-        guard try (location.workspace.centralBank().bookings.last?.window ?? 0) < settled.rawValue else { return }
+        guard try location.workspace.centralBank().lastWindow < settled else { return }
         throw LaunchError.configuration(
             "\(location.workspace.centralBankFile) lacks window \(settled), which is settled: restore the newest file")
     }

@@ -17,7 +17,8 @@ struct SubscribeCommand: AsyncParsableCommand {
             voids a payment, the bank is not notified.
 
             At the end, the command says how to continue from the same cursor. With --json, each payment has a \
-            'cursor' that --from takes.
+            'cursor' that --from takes. After a disaster, a line with 'lostAfter' takes back the earlier payments of \
+            its 'shard' that have a later 'ledgerTime'.
 
             Exit codes: 130 interrupted, 1 refused.
 
@@ -70,6 +71,7 @@ struct SubscribeCommand: AsyncParsableCommand {
             // A subscriber that continues from the middle of a batch receives the whole batch again.
             let (middle, end) = ("\(before)", "\(batch.cursor)")
             lines.removeAll()
+            if let time = batch.lostAfter { lines.appendLoss(of: batch.shard, after: time, cursor: json ? end : nil) }
             for (index, line) in batch.events.enumerated() {
                 if json {
                     lines.appendJSON(

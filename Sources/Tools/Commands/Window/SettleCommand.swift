@@ -13,7 +13,11 @@ struct SettleCommand: AsyncParsableCommand {
             Settlement is idempotent: after a crash, the next command continues where this one stopped, and no \
             window is settled twice. 'suanpan simulate central-bank' shows the central bank's books.
 
-            Exit codes: 0 every window that was cut off is settled, 1 failed, 130 interrupted.
+            After 'suanpan cluster recover', it gives the ledger back the deposits and withdrawals that were lost, and \
+            cuts off. Then it shows one difference: the sums of all windows, less what the central bank has booked. \
+            It books the difference only with --confirm.
+
+            Exit codes: 0 every window that was cut off is settled, 1 failed or not confirmed, 130 interrupted.
 
             Examples:
               suanpan pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY
@@ -22,6 +26,9 @@ struct SettleCommand: AsyncParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Until Ctrl-C, settle each window as soon as it is closed.") var follow = false
+    @Option(
+        help: ArgumentHelp("After a loss: book the difference that was shown with this digest.", valueName: "digest"))
+    var confirm: String?
     @Option(
         help: """
             Also write the settlement file of each window: for window 7, 'settlement.csv' becomes settlement-7.csv. \
@@ -40,10 +47,20 @@ struct SettleCommand: AsyncParsableCommand {
         if let file, ![".csv", ".xml"].contains(file.suffix(4).lowercased()) {
             throw FlagError("--file \(file): the name must end in .csv or .xml")
         }
+        if let confirm, confirm.count != 16 || !confirm.allSatisfy(\.isHexDigit) {
+            throw FlagError("--confirm \(confirm): a digest has 16 hexadecimal digits. Without --confirm, it is shown")
+        }
         try OutputFile.requireWritable(file, flag: "file")
         var settler = Settler(location.workspace)
         (settler.file, settler.timeout) = (file, timeout.duration)
         settler.note = { Terminal.note($0) }
+        settler.confirms = { difference in
+            if difference.digestText == confirm?.lowercased() { return true }
+            if let confirm { Terminal.note("the difference is another one than \(confirm):") }
+            let names = await ParticipantNames(of: difference.positions.map(\.participant), in: location.workspace)
+            output.render(ShownDifference(difference), text: difference.text(names))
+            return false
+        }
         try await untilInterrupted { [settler] in
             if follow { Terminal.note("settling each window as soon as it is closed, until Ctrl-C") }
             do {
@@ -62,28 +79,68 @@ struct SettleCommand: AsyncParsableCommand {
     }
 }
 
+private struct ShownDifference: Encodable {
+    let difference: CentralBank.Difference
+
+    init(_ difference: CentralBank.Difference) { self.difference = difference }
+}
+
+extension CentralBank.Difference {
+    fileprivate func text(_ names: ParticipantNames) -> String {
+        let head = """
+            difference of epoch \(epoch), digest \(digestText)
+            the ledger has:              all windows up to \(window)
+            the central bank has booked: \(booked == .zero ? "no window" : "all windows up to \(booked)")
+            """
+        if positions.isEmpty { return head + "\n\nboth have the same sums, so no money moves" }
+        let tables = Dictionary(grouping: positions, by: \.currency).sorted { $0.key < $1.key }.map { currency, all in
+            func amounts(_ net: Int128, _ due: Int128) -> [String] {
+                [net, due].map { Money($0, currency: currency).number }
+            }
+            let rows = all.map { ["\($0.participant)", names.name($0.participant)] + amounts($0.net, $0.due) }
+            let sum = ["sum", ""] + amounts(all.map(\.net).reduce(0, +), all.map(\.due).reduce(0, +))
+            let header = ["id", "name"] + ["net", "due"].map { "\($0) \(Money.letters(currency))" }
+            return Table(header, rows: rows + [sum], right: [0, 2, 3], left: [1]).shortening(column: 1).text
+        }
+        return head + "\n\n" + tables.joined(separator: "\n") + """
+
+            net: what the participant gets; if it is negative, it pays
+            due: what is collected from its own account; if it is negative, it is returned
+            """
+    }
+}
+
 private struct SettledWindow: Output {
     struct Collected: Encodable {
         let currency: UInt16
-        let due: UInt128
+        let due: Int128
     }
 
     let window: WindowID
     let digest: String
-    let payments: UInt64
+    /// A difference does not count them.
+    let payments: UInt64?
     let participants: Int
     let collected: [Collected]
     let inDefault: [UInt32]
+    let difference: CentralBank.Difference?
 
     init(_ settlement: Settlement, _ booking: CentralBank.Booking) {
         (window, digest, inDefault) = (settlement.window, settlement.digestText, booking.inDefault)
-        (payments, participants) = (settlement.sums.reduce(0) { $0 + $1.debitCount }, settlement.rows.count)
-        collected = settlement.sums.map { Collected(currency: $0.currency, due: $0.due) }
+        difference = booking.difference
+        payments = difference == nil ? settlement.sums.reduce(0) { $0 + $1.debitCount } : nil
+        participants = difference?.positions.count ?? settlement.rows.count
+        collected = Dictionary(grouping: difference?.positions ?? settlement.positions, by: \.currency)
+            .map { Collected(currency: $0.key, due: $0.value.map { max($0.due, 0) }.reduce(0, +)) }
+            .sorted { $0.currency < $1.currency }
     }
 
     var text: String {
         let due = collected.filter { $0.due > 0 }.map { "\(Money($0.due, currency: $0.currency))" }
-        return "window \(window) is settled: \(payments.counted("payment")) of \(participants.counted("participant")); "
+        let what =
+            payments.map { "window \(window) is settled: \($0.counted("payment"))" }
+            ?? "all windows up to \(window) are settled: a difference"
+        return "\(what) of \(participants.counted("participant")); "
             + (due.isEmpty ? "nothing was due" : "collected \(due.joined(separator: ", "))")
     }
 }

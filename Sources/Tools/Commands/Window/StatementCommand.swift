@@ -39,12 +39,19 @@ struct StatementOptions: ParsableArguments {
         if report.result == .forgotten, let archived = try await archived(participant, client) { return archived }
         try Settlement.requireClosed(window, [report])
         let row = report.rows.first { $0.participant == participant }
+        // After a loss, the report can have corrections, so it does not say when all payments are read.
+        let precedesLoss = report.epoch == .zero ? false : try await client.precedesLoss(window)
         // A closed window has no payments behind the present ends of the logs.
         let past = try await client.pastPayments(
             of: participant, [.debits, .credits], from: client.clearingShards, in: workspace,
-            into: StatementCollector(participant: participant, window: window), until: { $0.isComplete(row) }
+            into: StatementCollector(participant: participant, window: window),
+            until: { !precedesLoss && $0.isComplete(row) }
         ) { collector, lines in collector.receive(lines) }
-        if past.collected.isComplete(row) { return past.collected }
+        let isComplete = past.collected.isComplete(row)
+        if precedesLoss, !past.isExpired, !isComplete {
+            Terminal.note(window.lossNote + "\nSo the payments of this statement do not add up to its net position.")
+        }
+        if isComplete || precedesLoss && !past.isExpired { return past.collected }
         if past.isExpired, let archived = try await archived(participant, client) { return archived }
         let (sums, booked) = (past.collected.sums, row.map { $0.debitCount + $0.creditCount } ?? 0)
         throw LaunchError.failed(

@@ -37,6 +37,14 @@ extension WindowID: ExpressibleByArgument {
         guard let number = UInt32(argument), number > 0 else { return nil }
         self.init(number)
     }
+
+    /// For a window that had opened before a loss.
+    var lossNote: String {
+        """
+        window \(self) is older than the last loss. It may lack payments, or have corrections
+        of other windows. The difference after the loss settles all of them together.
+        """
+    }
 }
 
 struct WindowList: AsyncParsableCommand {
@@ -109,6 +117,8 @@ struct WindowShow: AsyncParsableCommand {
         let state: WindowStatusPoll.State
         var digest: String?
         var waits: [String] = []
+        /// Left out if it is false.
+        var precedesLoss: Bool?
         var currencies: [Totals] = []
 
         var text: String {
@@ -134,6 +144,10 @@ struct WindowShow: AsyncParsableCommand {
         case .closed, .settled:
             let settlement = try await client.settlement(of: window)
             result.digest = settlement.digestText
+            if settlement.precedesLoss {
+                result.precedesLoss = true
+                Terminal.note(window.lossNote)
+            }
             result.currencies = settlement.sums.map { sum in
                 .init(
                     currency: sum.currency, participants: settlement.rows.count { $0.currency == sum.currency },
@@ -177,6 +191,7 @@ struct WindowPositions: AsyncParsableCommand {
         defer { client.close() }
         try await client.requireCutOff(window, in: location.workspace)
         let settlement = try await client.settlement(of: window)
+        if settlement.precedesLoss, !xml { Terminal.note(window.lossNote) }
         if csv { return Terminal.out(settlement.csv) }
         if xml { return Terminal.out(try await message(settlement, client)) }
         let names = await ParticipantNames(of: settlement.rows.map(\.participant), in: location.workspace)
@@ -208,15 +223,22 @@ struct WindowPositions: AsyncParsableCommand {
     /// The message that 'suanpan settle --file' writes. It has the time when the central bank has booked the window.
     private func message(_ settlement: Settlement, _ client: SuanpanClient) async throws -> String {
         let workspace = location.workspace
-        let booking = try workspace.centralBank().bookings.last {
-            $0.window == window.rawValue && $0.digest == settlement.digestText
+        let bookings = try workspace.centralBank().bookings
+        let booking = bookings.last {
+            $0.window == window.rawValue && ($0.difference != nil || $0.digest == settlement.digestText)
         }
         guard let booking else {
+            if let later = bookings.compactMap(\.difference).first(where: { $0.window > window }) {
+                throw LaunchError.failed(
+                    "window \(window) is part of the difference after a loss: see window \(later.window)"
+                )
+            }
             throw LaunchError.failed(
                 "the central bank has not booked window \(window): 'suanpan settle\(workspace.flag)' settles it")
         }
+        if booking.difference != nil { Terminal.note("this is the difference of all windows up to \(window)") }
         let agent = try await Access.settlementAgent(of: client.allParticipants(), in: workspace)
-        let messages = try await client.messages(of: settlement, booking, agent: agent)
+        let messages = try await client.messages(of: booking.difference ?? settlement, booking, agent: agent)
             .filter { currency == nil || $0.currency.letters == currency?.uppercased() }
         guard let message = messages.first else {
             let money = currency ?? "money"
@@ -246,11 +268,13 @@ struct WindowCutOff: AsyncParsableCommand {
         let workspace = location.workspace
         let client = try Access.asOperator(workspace)
         defer { client.close() }
-        let window = try await client.windows().open
-        let reply = try await client.windows(.cutOff(window.next))
-        guard reply.result != .backlog else {
+        let before = try await client.windows()
+        let (window, waiting) = (before.open, before.open.rawValue - before.settled.rawValue - 1)
+        // After a loss the directory takes some more cut-offs, but the difference needs them.
+        let reply = waiting + 1 < Limits.unsettledWindows ? try await client.windows(.cutOff(window.next)) : nil
+        guard let reply, reply.result != .backlog else {
             throw LaunchError.failed(
-                "window \(window) stays open, because \(Limits.unsettledWindows - 1) windows are not settled yet: "
+                "window \(window) stays open, because \(waiting) windows are not settled yet: "
                     + "'suanpan settle\(workspace.flag)' settles them")
         }
         // Somebody else may have cut off this window in the same moment.

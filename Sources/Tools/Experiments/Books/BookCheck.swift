@@ -40,8 +40,11 @@ extension RunRecord {
             check.errors[.notification] =
                 "\(audit.missingNotifications.grouped) lost, \(audit.wrongNotifications.grouped) duplicated or wrong"
         }
-        // The load refunds no more than it was paid. In a cluster that ran before, somebody else may have.
-        if scenario.cluster != nil, let excess = audit.overRefunds.first { check.errors[.refund] = excess }
+        // The load refunds no more than it was paid. In a cluster that ran before, somebody else may have. And it
+        // does not learn that a payment is lost.
+        if scenario.cluster != nil, !scenario.acceptsLoss, let excess = audit.overRefunds.first {
+            check.errors[.refund] = excess
+        }
         return check
     }
 }

@@ -13,7 +13,7 @@ final class Bookkeeper: Sendable {
     private let journal: FeedJournal
     private let books = Mutex(BankBooks())
     /// How far each bureau is notified.
-    private let cursors = Mutex<[Int: [ShardID: Ordinal]]>([:])
+    private let cursors = Mutex<[Int: [ShardID: (Epoch, Ordinal)]]>([:])
 
     init(_ testbed: Testbed) throws {
         self.testbed = testbed
@@ -21,9 +21,10 @@ final class Bookkeeper: Sendable {
     }
 
     func receive(_ part: FeedPart, at bureau: Int, for participants: Set<ParticipantID>) {
-        journal.receive(part, for: participants)
+        journal.receive(part, at: bureau, for: participants)
+        if let time = part.lostAfter { books.withLock { $0.lose(part.shard, after: time, for: participants) } }
         books.withLock { $0.book(part.lines, for: participants) }
-        cursors.withLock { $0[bureau, default: [:]][part.shard] = part.next }
+        cursors.withLock { $0[bureau, default: [:]][part.shard] = (part.epoch, part.next) }
     }
 
     /// Waits until the bureaus are notified of everything that is decided now, or until the time is over.
@@ -33,7 +34,9 @@ final class Bookkeeper: Sendable {
         let shards = try await client.windowStatuses().compactMap(\.reply)
         try await waitUntil(for: .seconds(seconds)) {
             let seen = cursors.withLock { $0 }
-            return (0..<count).allSatisfy { one in shards.allSatisfy { seen[one]?[$0.shard] ?? .zero >= $0.next } }
+            return (0..<count).allSatisfy { one in
+                shards.allSatisfy { (seen[one]?[$0.shard] ?? (Epoch.zero, Ordinal.zero)) >= ($0.epoch, $0.next) }
+            }
         }
     }
 
@@ -59,13 +62,22 @@ final class Bookkeeper: Sendable {
         let books = books.withLock { $0 }
         check.counts = [.authorisation: books.authorised, .refund: books.refunds.count]
         // The shards keep the reports of a few more.
-        for window in (1...last.rawValue).suffix(100).map({ WindowID($0) }) {
+        let windows = (1...last.rawValue).suffix(100).map { WindowID($0) }
+        // The windows up to this one may have the corrections of a loss.
+        let corrected = try await client.windowStatuses().compactMap(\.reply?.epochWindow).max() ?? .zero
+        var together: [SettlementRow] = []
+        for window in windows {
             let requests = client.clearingShards.map { ReportRequest(shard: $0, window: window) }
             let rows = try await client.send(all: requests).flatMap { try $0.get().rows }
             if settles, !rows.isEmpty { check.counts[.settlement, default: 0] += 1 }
             guard bureaus > 0 else { continue }
             check.counts[.statement, default: 0] += rows.count
-            check.errors[.statement] = check.errors[.statement] ?? books.difference(from: rows, in: window)
+            if window <= corrected { together += rows }
+            guard window >= corrected, check.errors[.statement] == nil else { continue }
+            check.errors[.statement] =
+                window == corrected
+                ? books.difference(from: together, in: windows[0].rawValue...window.rawValue)
+                : books.difference(from: rows, in: window)
         }
         let requests = try await client.allParticipants().map { PositionRequest(participant: $0.id) }
         let positions = try await client.send(all: requests).map { try $0.get() }
@@ -76,7 +88,9 @@ final class Bookkeeper: Sendable {
     /// Refunds one more minor unit of the payments that were refunded in full. Whatever the faults have done, each
     /// shard must still know them. Returns an error if it does not.
     private func exceedCaps() async throws -> String? {
-        let full = books.withLock { $0.refunds }.filter { $0.act == .payment && $0.amount == $0.refund?.originalAmount }
+        let full = books.withLock { $0.refunds }.map(\.payment).filter {
+            $0.act == .payment && $0.amount == $0.refund?.originalAmount
+        }
         var sample = stride(from: 0, to: full.count, by: full.count / 100 + 1).map { full[$0] }
         guard !sample.isEmpty else { return nil }
         let bureau = try Access.bureau(for: Set(sample.map(\.id.debtor)).sorted(), testbed.workspace)

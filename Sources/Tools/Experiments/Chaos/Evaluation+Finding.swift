@@ -41,7 +41,9 @@ extension Evaluation {
 
         private static func ledgerErrors(_ run: RunRecord) -> [Finding] {
             var texts: [String] = []
-            if let lost = run.lost, lost > 0 { texts.append("payments lost: \(lost.grouped)") }
+            // The audit finds errors if no epoch explains a lost payment.
+            let isExplained = run.scenario.acceptsLoss && run.audit?.verdict == .valid
+            if let lost = run.lost, lost > 0, !isExplained { texts.append("payments lost: \(lost.grouped)") }
             guard let audit = run.audit else { return texts.map { Finding(.failed, $0) } }
             if audit.duplicated > 0 { texts.append("payments duplicated: \(audit.duplicated.grouped)") }
             if audit.imbalance != 0 { texts.append("the ledger does not balance") }

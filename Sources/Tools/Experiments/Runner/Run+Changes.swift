@@ -61,6 +61,7 @@ extension Run {
         (step.end, step.caughtUp) = (clock.seconds(at: moment), clock.seconds(at: moment))
         let names = step.nodes.map { NodeID($0) }
         if !names.isEmpty { step.evidence.append("\(names.named) \(step.kind == .addNode ? "joined" : "left")") }
+        if step.kind == .recover { step.evidence.append("a new epoch began, and its difference was settled") }
         if moved > 0 { step.evidence.append("\(moved.counted("replica")) moved") }
         for index in record.nodes.indices
         where step.kind == .decommission && step.nodes.contains(record.nodes[index].id) {

@@ -27,14 +27,15 @@ extension Run {
             return try await miss(step, "\(error)")
         }
         if let position = record.scenario.steps.firstIndex(of: step) { record.scenario.steps[position] = fixed }
-        if let change = RunningChange(fixed, status, in: testbed.workspace, clock) { return try await begin(change) }
+        if let change = RunningChange(fixed, status, in: testbed, clock) { return try await begin(change) }
         let children = try await supervisor.children()
         // What a process has used is lost when it ends.
         let nodes = fixed.fault.fixedNodes(of: status.nodes.map(\.id))
         await meter.read(children.filter { $0.node.map { nodes.contains($0.rawValue) } ?? true })
         let active: ActiveFault
         do {
-            active = try await supervisor.inject(fixed.fault, endsWithCaller: true)
+            let acceptsLoss = testbed.isOwn && experiment.scenario.acceptsLoss
+            active = try await supervisor.inject(fixed.fault, endsWithCaller: true, acceptsLoss: acceptsLoss)
         } catch let error as LaunchError {
             timeline.finish(step.number, at: clock.now)
             return try await miss(step, "\(error)")

@@ -1,3 +1,4 @@
+import Admin
 import ClearingModel
 import Faults
 import LocalCluster
@@ -94,6 +95,11 @@ final class Run {
             await sampler.run(every: .milliseconds(isQuiet ? 1_000 : 100), testbed, clock)
         }
         defer { sampling.cancel() }
+        // If it fails, the restore says what the backup lacks.
+        if scenario.hasBackup { try FileStore.removeAll(testbed.backup) }
+        let service = scenario.hasBackup ? BackupService(testbed.workspace, target: testbed.backup) : nil
+        let backup = Task { try await service?.run { _ in } }
+        defer { backup.cancel() }
         do {
             parties.feeds.begin()
             try await meter.begin()

@@ -1,11 +1,14 @@
+import Admin
 import ClearingModel
 import Faults
 import LocalCluster
+import Participants
 import SuanpanClient
 import Synchronization
 import Text
 
-/// A step that adds, decommissions or rebalances nodes. It has a task of its own, so faults go on meanwhile.
+/// A step that adds, decommissions or rebalances nodes, or that recovers from a loss. It has a task of its own, so
+/// faults go on meanwhile.
 struct RunningChange {
     /// What the task has seen.
     struct State {
@@ -33,18 +36,26 @@ struct RunningChange {
     /// `nil` if the step is a fault.
     ///
     /// - Parameter step: it must name its nodes (`Fault.fixed`).
-    init?(_ step: Scenario.Step, _ status: ClusterStatus, in workspace: Workspace, _ clock: RunClock) {
+    init?(_ step: Scenario.Step, _ status: ClusterStatus, in testbed: Testbed, _ clock: RunClock) {
+        let workspace = testbed.workspace
         let nodes = step.fault.fixedNodes(of: status.nodes.map(\.id))
-        let change: MapChange
+        let work: @Sendable (Shared) async throws -> Int
         let text: String
         switch step.fault {
         case .addNode(let cities, let rebalance):
-            change = .add(cities.map { NewNode(city: $0) }, rebalance: rebalance)
+            work = {
+                try await Self.carryOut(.add(cities.map { NewNode(city: $0) }, rebalance: rebalance), workspace, $0)
+            }
             text = "addition of \(cities.count.counted(rebalance ? "node" : "spare node"))"
         case .decommission:
-            change = .decommission(nodes.map { NodeID($0) })
+            work = { try await Self.carryOut(.decommission(nodes.map { NodeID($0) }), workspace, $0) }
             text = "decommission of \(nodes.map { NodeID($0) }.named)"
-        case .rebalance: (change, text) = (.rebalance(true), "rebalance")
+        case .rebalance:
+            work = { try await Self.carryOut(.rebalance(true), workspace, $0) }
+            text = "rebalance"
+        case .recover(let fromBackup):
+            work = { try await Self.recover(workspace, from: fromBackup ? testbed.backup : nil, $0) }
+            text = fromBackup ? "restore" : "recovery"
         default: return nil
         }
         record = RunRecord.Fault(
@@ -52,14 +63,25 @@ struct RunningChange {
             begin: clock.now)
         task = Task { [shared] in
             let moved: Result<Int, any Error>
-            do { moved = .success(try await Self.carryOut(change, in: workspace, shared)) } catch {
+            do { moved = .success(try await work(shared)) } catch {
                 moved = .failure(error)
             }
             shared.state.withLock { $0.end = (Clocks.monotonic(), moved) }
         }
     }
 
-    private static func carryOut(_ change: MapChange, in workspace: Workspace, _ shared: Shared) async throws -> Int {
+    private static func recover(_ workspace: Workspace, from backup: String?, _ shared: Shared) async throws -> Int {
+        var recoverer = Recoverer(workspace)
+        recoverer.backup = backup
+        let plan = try await recoverer.run { _ in shared.state.withLock { $0.added = [] } }
+        guard plan != nil else { throw LaunchError.failed("every shard has a leader: there is nothing to recover") }
+        var settler = Settler(workspace)
+        settler.confirms = { _ in true }
+        _ = try await settler.run(follows: false) { _, _ in }
+        return 0
+    }
+
+    private static func carryOut(_ change: MapChange, _ workspace: Workspace, _ shared: Shared) async throws -> Int {
         let editor = try MapEditor(workspace)
         let plan = try await editor.begin(change)
         shared.state.withLock { $0.added = plan.added }

@@ -24,6 +24,8 @@ package struct Testbed: Sendable {
     package var journal: String { "\(workspace.root)/journal.jsonl" }
     /// The same for the journal of its subscribers.
     package var notifications: String { "\(workspace.root)/notifications.jsonl" }
+    /// The same for a backup.
+    var backup: String { "\(workspace.root)/chaos-backup" }
     package var isOwn: Bool { owner != nil }
 
     // MARK: - Beginning
@@ -88,8 +90,8 @@ package struct Testbed: Sendable {
         }
     }
 
-    /// Takes a cluster that runs. Ends its faults, and returns when it is healthy. If its nodes run elsewhere, call this
-    /// inside `Supervisor.visit`.
+    /// Takes a cluster that runs. Ends its faults, and returns when it is healthy. If its nodes run elsewhere, call
+    /// this inside `Supervisor.visit`.
     package static func attach(to workspace: Workspace, log: @escaping Log = { _ in }) async throws -> Testbed {
         try workspace.requireRunning()
         let supervisor = SupervisorClient(workspace, progress: log)
@@ -156,7 +158,7 @@ package struct Testbed: Sendable {
         await close()
         // The files of a cluster that another command has stopped may belong to the next run by now.
         guard case .failure(is CancellationError) = await owner?.result else { return }
-        for path in [journal, notifications] { unlink(path) }
+        for path in [journal, notifications, backup] { try? FileStore.removeAll(path) }
         await Self.purge(workspace)
     }
 

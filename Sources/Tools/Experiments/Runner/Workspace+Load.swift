@@ -95,4 +95,25 @@ extension Workspace {
                 scope: scope, progress: progress)
         }
     }
+
+    /// Replays a backup. If it is of this workspace's cluster, compares it with the nodes that run.
+    package func audit(
+        backup: String, journal: String?, notifications: String? = nil, scope: AuditScope = AuditScope(),
+        progress: @escaping @Sendable (String, Double) -> Void = { _, _ in }
+    ) async throws -> AuditReport {
+        let states = ((try? await reports()) ?? []).flatMap { node in
+            node.shards.compactMap { shard in
+                shard.runningHash.flatMap { UInt64($0, radix: 16) }.map {
+                    ReportedState(
+                        cluster: node.cluster, node: NodeID(node.node), shard: ShardID(shard.id),
+                        term: Term(shard.term), applied: LogIndex(shard.applied), runningHash: $0)
+                }
+            }
+        }
+        return try await onThread {
+            Auditor.run(
+                backup: backup, states: states, journal: journal, notifications: notifications, scope: scope,
+                progress: progress)
+        }
+    }
 }

@@ -4,8 +4,8 @@ import TLS
 import Text
 
 /// The certificates of a local cluster: `ca.pem`, `node-N.pem`, `participant-N.pem`, `operator.pem`, `regulator.pem`,
-/// each with its `.key` (mode 0600), and `revoked.pem` with the revocation lists. `former-NAME` has the earlier
-/// certificates of `NAME.pem`.
+/// `backup.pem`, each with its `.key` (mode 0600), and `revoked.pem` with the revocation lists. `former-NAME` has the
+/// earlier certificates of `NAME.pem`.
 ///
 /// While the cluster gets a new authority, `ca.pem` has two of them, and `ca.key` belongs to the one that issues.
 package struct Certificates: Hashable, Sendable {
@@ -50,6 +50,7 @@ package struct Certificates: Hashable, Sendable {
         for participant in participants { try issue(Self.name(of: participant), .participant(participant)) }
         try issue("operator", .operator(Self.operatorName))
         try issue("regulator", .regulator(Self.operatorName))
+        try issue("backup", .backup(Self.operatorName))
         try makeAccountKey()
     }
 

@@ -26,7 +26,7 @@ extension ActiveFault {
             self.init(kind: .gateway, nodes: [], text: "kill of gateway \(number)", action: .kill, holds: [name])
         // The experiment changes the day itself.
         case .day: self.init(kind: .day, nodes: [], text: "change of the business day")
-        case .addNode, .decommission, .rebalance:
+        case .addNode, .decommission, .rebalance, .recover:
             throw .usage("'\(fault.kind.rawValue)' cannot be healed: type 'suanpan cluster \(fault.kind.rawValue)'")
         case .partition(.clients(let target)):
             let links = try FaultyLinks(.clients(target), in: status)

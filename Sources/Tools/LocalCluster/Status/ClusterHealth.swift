@@ -127,7 +127,7 @@ extension ClusterStatus {
     private var creditReasons: [String] {
         guard let stopped = stoppedCredits, let first = stopped.first else { return [] }
         return [
-            "no settlement window closes, because credits have stopped: suanpan cluster recover --credits",
+            "no settlement window closes, because credits have stopped: suanpan cluster recover --copied-back",
             "  \(first)" + (stopped.count > 1 ? ", and \(stopped.count - 1) more" : ""),
         ]
     }

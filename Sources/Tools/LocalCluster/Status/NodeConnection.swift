@@ -34,6 +34,8 @@ final class NodeConnection: SecureConnectionDelegate {
         var port: UInt16
         /// `nil` = any node of the cluster may be there.
         var node: NodeID?
+        /// The name of the own certificate.
+        var holder = "operator"
     }
 
     typealias Reply = Result<[UInt8], NodeError>
@@ -108,7 +110,7 @@ final class NodeConnection: SecureConnectionDelegate {
         let context: TLSContext
         do {
             TLSContext.keepLibraryAtExit()
-            context = try TLSContext(role: .client, credentials: key.certificates.credentials("operator"))
+            context = try TLSContext(role: .client, credentials: key.certificates.credentials(key.holder))
         } catch {
             return end(.certificate("\(error)"))
         }

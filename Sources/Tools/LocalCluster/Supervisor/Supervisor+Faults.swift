@@ -9,8 +9,11 @@ extension Supervisor {
     /// Returns as soon as the fault has its effect. A node that is down or paused gets it when it is back.
     ///
     /// - Parameter keeper: the process with which the fault ends.
-    func inject(_ fault: Fault, for duration: Duration?, keeper: Int32?) async throws -> ActiveFault {
-        var new = try await change { try await $0.begin(fault, for: duration, keeper: keeper) }
+    func inject(_ fault: Fault, for duration: Duration?, keeper: Int32?, acceptsLoss: Bool) async throws -> ActiveFault
+    {
+        var new = try await change {
+            try await $0.begin(fault, for: duration, keeper: keeper, acceptsLoss: acceptsLoss)
+        }
         // Simulated banks learn of their faults from the supervisor's greeting.
         _ = try? await waitUntil(every: .milliseconds(10), for: .seconds(10)) {
             guard let banks = now[Child.banks().name], banks.isRunning else { return true }
@@ -20,11 +23,13 @@ extension Supervisor {
         return new
     }
 
-    private func begin(_ fault: Fault, for duration: Duration?, keeper: Int32?) async throws -> ActiveFault {
+    private func begin(_ fault: Fault, for duration: Duration?, keeper: Int32?, acceptsLoss: Bool) async throws
+        -> ActiveFault
+    {
         try requireRunning()
         let status = try await workspace.survey()
         var new = try ActiveFault(fault, in: status, children: now.children.map(\.name))
-        try check(new, status)
+        try check(new, status, acceptsLoss: acceptsLoss)
         newestFault += 1
         let number = newestFault
         (new.number, new.keeper) = (number, keeper)

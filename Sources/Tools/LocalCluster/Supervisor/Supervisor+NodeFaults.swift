@@ -61,7 +61,7 @@ extension Supervisor {
     }
 
     /// Throws an error if a fault cannot begin, or if payments would be lost by it.
-    func check(_ fault: ActiveFault, _ status: ClusterStatus) throws(LaunchError) {
+    func check(_ fault: ActiveFault, _ status: ClusterStatus, acceptsLoss: Bool = false) throws(LaunchError) {
         let nodes = fault.nodes.map { NodeID($0) }
         func runs(_ name: String) -> Bool { now[name]?.isRunning == true || now.fault(stopping: name) != nil }
         if now.isElsewhere, fault.kind.needsNodesHere {
@@ -79,7 +79,7 @@ extension Supervisor {
             throw .failed("no \(fault.text), because this cluster runs no simulated banks")
         }
         let state = try workspace.state()
-        if fault.action == .wipe {
+        if fault.action == .wipe, !acceptsLoss {
             let lost = Set(fault.nodes + state.nodes.filter { workspace.diskProblem(of: $0) != nil }.map(\.id))
             let shards = status.groups.filter { group in
                 // A replica that is being refilled has no more than an empty one.

@@ -57,8 +57,9 @@ extension Supervisor {
         case .wipe(let node): try await wipe(node, progress: progress)
         case .retire(let node): try await retire(node)
         case .reloadCertificates(let node): signal([Child.node(node).name], SIGHUP)
-        case .inject(let fault, let duration, let endsWithCaller):
-            return try await inject(fault, for: duration, keeper: endsWithCaller ? caller : nil)
+        case .inject(let fault, let duration, let endsWithCaller, let acceptsLoss):
+            return try await inject(
+                fault, for: duration, keeper: endsWithCaller ? caller : nil, acceptsLoss: acceptsLoss)
         case .heal(let numbers):
             if let wrong = numbers.first(where: { !now.faults.map(\.number).contains($0) }) {
                 throw LaunchError.usage(

@@ -154,7 +154,6 @@ package actor Supervisor {
         // A supervisor that was killed has left the faults of its nodes in their files.
         if now.phase != .running { try workspace.removeNodeFaults() }
         try workspace.readTopology(isStopped: now.runningNodes.isEmpty)
-        try workspace.requireData()
         let state = try workspace.state()
         let stopped = state.nodes.filter { !now.runningNodes.contains($0.nodeID) }
         // The nodes of a supervisor that was killed a moment ago may still be ending.

@@ -18,7 +18,11 @@ package struct SupervisorClient: Sendable {
     // MARK: - Processes
 
     /// Starts the nodes, banks and gateways that do not run, and does not wait for them.
-    package func startAll() async throws { try await send(.startAll) }
+    /// - Parameter forRestore: whether all disks of a founded cluster may be empty.
+    package func startAll(forRestore: Bool = false) async throws {
+        if !forRestore, workspace.hasCluster { try workspace.requireData() }
+        try await send(.startAll)
+    }
 
     /// Ends all faults, and stops all children but the console. Returns the nodes that had to be killed.
     @discardableResult
@@ -81,11 +85,12 @@ package struct SupervisorClient: Sendable {
     /// Returns as soon as the fault has its effect. Without a duration, it lasts until somebody heals it.
     ///
     /// - Parameter endsWithCaller: whether the supervisor also heals it when this process ends, in whatever way.
+    /// - Parameter acceptsLoss: whether a wipe may take most disks of a shard.
     package func inject(
-        _ fault: Fault, for duration: Duration? = nil, endsWithCaller: Bool = false
+        _ fault: Fault, for duration: Duration? = nil, endsWithCaller: Bool = false, acceptsLoss: Bool = false
     ) async throws -> ActiveFault {
         let (active, connection): (ActiveFault, _) =
-            try await call(.inject(fault, duration: duration, endsWithCaller: endsWithCaller))
+            try await call(.inject(fault, duration: duration, endsWithCaller: endsWithCaller, acceptsLoss: acceptsLoss))
         if endsWithCaller { Thread.detachNewThread { connection.awaitEnd() } }
         return active
     }

@@ -15,7 +15,7 @@ enum SupervisorRequest: Codable, Sendable {
     case wipe(NodeID)
     case retire(NodeID)
     case reloadCertificates(NodeID)
-    case inject(Fault, duration: Duration?, endsWithCaller: Bool)
+    case inject(Fault, duration: Duration?, endsWithCaller: Bool, acceptsLoss: Bool)
     case heal([Int])
     case end(number: Int)
 }

@@ -64,8 +64,6 @@ package struct ClusterState: Codable, Hashable, Sendable {
     var unwatched: Addition?
     /// Only a workspace that has created its cluster may found it.
     package var founding = Founding.done
-    /// The shards that `cluster recover` has recovered, until it has restarted their credits too.
-    package var recovering: [ShardID] = []
     /// Whether the nodes accept commands that inject faults.
     package var allowFaults: Bool
     /// The number of participants that were generated for this cluster; 0 if they come from a file.

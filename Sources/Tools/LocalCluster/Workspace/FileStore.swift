@@ -113,7 +113,7 @@ package enum FileStore {
     }
 
     /// Removes a file, or a directory with everything in it. Removes a link itself, never the file behind the link.
-    static func removeAll(_ path: String) throws(LaunchError) {
+    package static func removeAll(_ path: String) throws(LaunchError) {
         var status = stat()
         guard lstat(path, &status) == 0 else { return }
         if status.st_mode & S_IFMT == S_IFDIR {

@@ -43,6 +43,9 @@ extension Workspace {
         return founding.step == .done
     }
 
+    /// A restored cluster is founded, and has its participants.
+    package func noteRestored() throws { try update { ($0.founding, $0.isImported) = (.done, true) } }
+
     /// Puts the generated participants into the directory. Returns `nil` if there are none, or if that was done before.
     package func importGenerated(
         caps: Population.Caps = .realistic, progress: (String) -> Void
@@ -74,7 +77,8 @@ extension Workspace {
     private var allDisksLost: LaunchError {
         .configuration(
             "the cluster in \(root) was founded before, and no node has its data any more. It is never founded again. "
-                + "Bring the data directories back. If they are lost for good, so are the payments: 'suanpan cluster "
-                + "purge\(flag)' makes room for a new cluster, which has another id")
+                + "Bring the data directories back, or restore a backup: 'suanpan cluster init --restore DIR\(flag)'. "
+                + "Without both, the payments are lost: 'suanpan cluster purge\(flag)' makes room for a new cluster, "
+                + "which has another id")
     }
 }

@@ -4,7 +4,7 @@ import ClearingModel
 struct EntryHead {
     static let size = 64
     /// Also the schema of states.
-    static let schema: UInt16 = 11
+    static let schema: UInt16 = 12
     static let recordSize = 128
 
     var records: Int
@@ -75,7 +75,7 @@ struct EntryHead {
 
 /// The position in a credit stream: the last batch.
 struct StreamCursor: Equatable {
-    /// How often the stream was restarted (24 bits), and the number of the batch since then (40 bits).
+    /// The epoch (24 bits), and the number of the batch in it (40 bits).
     var number: UInt64 = 0
     var sourceIndex: UInt64 = 0
     var sourceTerm: UInt64 = 0
@@ -83,18 +83,11 @@ struct StreamCursor: Equatable {
 }
 
 extension StreamCursor {
-    private static let batchBits = 40
-    static let maximumRestart: UInt64 = 1 << 23 - 1
-
-    /// The start of a restarted stream, before its first batch.
-    init(restart: UInt64) { self.init(number: restart << Self.batchBits) }
-
-    var restart: UInt64 { number >> Self.batchBits }
-    private var batch: UInt64 { number & (1 << Self.batchBits - 1) }
-    var isStart: Bool { batch == 0 }
-
+    var epoch: Epoch { name.epoch }
+    /// Whether it stands before the first batch of its epoch.
+    var isStart: Bool { name.count == 0 }
     /// The number for messages.
-    var name: String { restart == 0 ? "\(batch)" : "\(batch) of restart \(restart)" }
+    var name: BatchNumber { BatchNumber(number) }
 
     init(_ reader: inout ByteReader) throws(DecodeError) {
         number = try reader.take()
@@ -159,7 +152,7 @@ struct BatchBytes {
         previousHash = try reader.take()
         window = try reader.window()
         completeThrough = try reader.window()
-        guard !cursor.isStart, cursor.restart <= StreamCursor.maximumRestart, source != destination else {
+        guard !cursor.isStart, source != destination else {
             throw DecodeError("batch \(cursor.name) from \(source) to \(destination)")
         }
         rows = []

@@ -1,3 +1,11 @@
+import ClearingModel
+
+/// The files that have the entries of a node, or of a backup.
+protocol NumberedFiles {
+    var node: NodeID { get }
+    func segment(_ number: UInt64) -> DataFile?
+}
+
 /// Keeps a few segment files open, and some of their blocks in memory, for reads at random offsets.
 final class FileCache {
     private static let maximumFiles = 64
@@ -9,7 +17,7 @@ final class FileCache {
     private var clock: UInt64 = 0
 
     /// A segment file of a node; `nil` if the node has deleted it.
-    func file(_ reader: NodeReader, _ segment: UInt32) -> DataFile? {
+    func file(_ reader: some NumberedFiles, _ segment: UInt32) -> DataFile? {
         let key = UInt64(reader.node.rawValue) << 32 | UInt64(segment)
         clock += 1
         if let found = open[key] {
@@ -32,7 +40,9 @@ final class FileCache {
     deinit { blocks.deallocate() }
 
     /// Copies `target.count` bytes from a segment. Returns `false` if the file does not have them.
-    func read(_ reader: NodeReader, _ segment: UInt32, _ offset: Int, into target: UnsafeMutableRawBufferPointer)
+    func read(
+        _ reader: some NumberedFiles, _ segment: UInt32, _ offset: Int, into target: UnsafeMutableRawBufferPointer
+    )
         -> Bool
     {
         var done = 0
@@ -47,7 +57,7 @@ final class FileCache {
         return true
     }
 
-    private func block(_ reader: NodeReader, _ segment: UInt32, _ number: Int) -> UnsafeMutableRawPointer? {
+    private func block(_ reader: some NumberedFiles, _ segment: UInt32, _ number: Int) -> UnsafeMutableRawPointer? {
         // A file has at most 2³¹ bytes, so a block number fits into 16 bits. The top bit marks a used tag.
         let tag = 1 << 63 | UInt64(reader.node.rawValue & 0x7FFF) << 48 | UInt64(segment) << 16 | UInt64(number)
         let slot = Int((tag &* 0x9E37_79B9_7F4A_7C15) >> 53)

@@ -27,7 +27,24 @@ final class JournalFile {
     /// The file position and the id of a line, for messages.
     func name(_ line: JournalLine) -> String { "\(path), line \(line.number), \(TransactionID(line.id))" }
 
+    /// The lines that take back earlier ones. Their first key is `lostAfter`, so no other line is parsed.
+    func losses() -> [JournalLine] {
+        var found: [JournalLine] = []
+        read(findings: Findings(), where: { $0.count > 4 && $0[2] == UInt8(ascii: "l") && $0[3] == UInt8(ascii: "o") })
+        {
+            if $0.lostAfter != nil { found.append($0) }
+        }
+        return found
+    }
+
+    /// All lines but the losses.
     func forEachLine(_ body: (JournalLine) -> Void) {
+        read(findings: findings, where: { _ in true }) { if $0.lostAfter == nil { body($0) } }
+    }
+
+    private func read(
+        findings: Findings, where isWanted: (UnsafeRawBufferPointer) -> Bool, _ body: (JournalLine) -> Void
+    ) {
         var parser = JournalParser()
         var (offset, number) = (0, 0)
         while offset < size {
@@ -40,6 +57,7 @@ final class JournalFile {
                 while let text = Self.line(in: chunk, at: offset - start) {
                     offset += text.count + 1
                     number += 1
+                    guard isWanted(text) else { continue }
                     if var line = parser.parse(text) {
                         line.number = number
                         body(line)

@@ -23,6 +23,9 @@ struct JournalLine {
     var ledgerTime: UInt64 = 0
     /// The roles in which the subscriber was notified: 1 payer, 2 payee, 4 instructing. `nil` = everybody.
     var roles: UInt8?
+    var subscriber: UInt64 = 0
+    /// With it, the line is no payment: it takes back the subscriber's earlier lines of the shard after this time.
+    var lostAfter: UInt64?
 
     var place: String { "entry \(index), slot \(slot) of shard \(shard)" }
 }
@@ -106,12 +109,17 @@ struct JournalParser {
                 var roles: UInt64 = 0
                 guard number(&roles, 0) else { return nil }
                 result.roles = UInt8(clamping: roles)
+            case 10 where key.matches("subscriber"): guard number(&result.subscriber, 0) else { return nil }
+            case 9 where key.matches("lostAfter"):
+                var time: UInt64 = 0
+                guard number(&time, 128) else { return nil }
+                result.lostAfter = time
             default: guard ignore() else { return nil }
             }
         } while take(0x2C)
         guard take(0x7D) else { return nil }
         skip()
-        return at == end && seen == 0x7F ? result : nil
+        return at == end && (seen == 0x7F || seen == 0x84) ? result : nil
     }
 
     /// Reads digits up to the first other byte. `nil` if there are none, or if the number is too large.

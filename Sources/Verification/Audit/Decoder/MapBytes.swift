@@ -4,9 +4,13 @@ import ClearingModel
 struct MapBytes {
     var number: UInt64
     var founding: UInt64
-    var cluster: ClusterID
-    /// They give the directory its room for participants.
-    var firstPlacements: [Placement] = []
+    /// Without nodes. It has the first placements, because they give the directory its room for participants.
+    var topology: ClusterTopology
+    /// For each loss of a quorum: the ledger time up to which the kept log was known to be committed.
+    var losses: [(shard: Int, epoch: Epoch, certainAt: UInt64)] = []
+
+    var cluster: ClusterID { topology.cluster }
+    var firstPlacements: [Placement] { topology.placements }
 
     init(_ body: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(body)
@@ -24,19 +28,39 @@ struct MapBytes {
         }
         (number, founding) = (try reader.take(), try reader.take())
         _ = try reader.take(13, "the settings of the map")
-        cluster = try reader.take(16, "a cluster id").cluster(0)
-        _ = try reader.calendar()
+        let (cluster, calendar) = try (reader.take(16, "a cluster id").cluster(0), reader.calendar())
         try list(of: 8, texts: 3)
         let shards = 0..<(try reader.take(UInt16.self))
         for shard in shards { _ = try placement(shard) }
-        try list(of: 4)
-        _ = try reader.take(6 * reader.count("pins", atMost: 1 << 20) + 1, "pins and retained days")
+        var slots: [ShardID] = []
+        for _ in 0..<(try reader.take(UInt16.self)) {
+            let (length, shard) = try (Int(reader.take(UInt16.self)), ShardID(reader.take()))
+            if slots.count <= SlotMap.slotCount { slots += repeatElement(shard, count: length) }
+        }
+        let pins = try (0..<reader.count("pins", atMost: 1 << 20)).map { _ throws(DecodeError) in
+            try SlotMap.Pin(participant: ParticipantID(reader.take()), shard: ShardID(reader.take()))
+        }
+        guard shards.count <= Limits.maximumShards + 1,
+            let routes = SlotMap(shards: slots, pins: pins, shardCount: shards.count - 1)
+        else { throw DecodeError("the slots do not fit \(shards.count) groups") }
+        _ = try reader.take(1, "the retained days")
         for _ in 0..<(try reader.take(UInt16.self)) {
             _ = try (reader.text("a city"), reader.text("a city"), reader.take(UInt32.self))
         }
-        for shard in shards { firstPlacements.append(try placement(shard)) }
+        topology = ClusterTopology(
+            cluster: cluster, nodes: [], placements: try shards.map(placement), slots: routes, calendar: calendar)
         try list(of: 8)
         try list(of: 4)
+        if Term(number).epoch > .zero {
+            _ = try reader.take(8, "the number of a recovery")
+            try list(of: 10)
+            for _ in 0..<(try reader.take(UInt16.self)) {
+                let (shard, epoch) = try (Int(reader.take(UInt16.self)), Epoch(reader.take()))
+                _ = try reader.take(8, "the last kept index")
+                let (ordinal, time) = try (reader.take(UInt64.self), reader.take(UInt64.self))
+                if ordinal < .max { losses.append((shard, epoch, time)) }
+            }
+        }
         try reader.end("a map")
     }
 

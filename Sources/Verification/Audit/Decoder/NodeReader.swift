@@ -3,7 +3,7 @@ import Glibc
 
 /// Reads the data directory of one node and builds one `ReplicaLog` for each shard. When called again, it continues
 /// where it stopped.
-final class NodeReader {
+final class NodeReader: NumberedFiles {
     let node: NodeID
     let directory: String
     private let cluster: ClusterID
@@ -287,10 +287,14 @@ final class NodeReader {
     /// All checkpoints with a valid header. A live node may delete one while this runs.
     func checkpoints(noting: Bool) -> [CheckpointFile] {
         (names() ?? []).compactMap { name in
-            guard name.hasPrefix("checkpoint-"), name.hasSuffix(".state"), let file = file(name) else { return nil }
-            let found = file.bytes(0, 4_096)?.withUnsafeBytes { CheckpointFile($0, of: node, file.path, cluster) }
-            if found == nil, noting { note("the header of \(file.path) is damaged") }
-            return found
+            name.hasPrefix("checkpoint-") && name.hasSuffix(".state") ? checkpoint(name, noting: noting) : nil
         }
+    }
+
+    func checkpoint(_ name: String, noting: Bool = false) -> CheckpointFile? {
+        guard let file = file(name) else { return nil }
+        let found = file.bytes(0, 4_096)?.withUnsafeBytes { CheckpointFile($0, of: node, file.path, cluster) }
+        if found == nil, noting { note("the header of \(file.path) is damaged") }
+        return found
     }
 }

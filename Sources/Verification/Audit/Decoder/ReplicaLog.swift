@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// The address of one entry in a node's files. It has 20 bytes, because there may be tens of millions of entries.
+/// The address of one entry in a node's files. It has 24 bytes, because there may be tens of millions of entries.
 package struct EntryRef: Equatable {
     /// 0 means a hole: the entry cannot be read, and nothing is known about it.
     var segment: UInt32 = 0
@@ -9,8 +9,7 @@ package struct EntryRef: Equatable {
     /// damaged.
     private var lengthAndKind: UInt32 = 0
     package var checksum: UInt32 = 0
-    /// Records with terms above 2³² are refused when they are read.
-    private var shortTerm: UInt32 = 0
+    package private(set) var term = Term.zero
 
     static let hole = EntryRef()
     private init() {}
@@ -20,10 +19,9 @@ package struct EntryRef: Equatable {
         offset = UInt32(record.offset)
         lengthAndKind = UInt32(record.length) | UInt32(record.detail & 3) << 24 | (record.isGood ? 0 : 1 << 31)
         checksum = record.checksum
-        shortTerm = UInt32(record.term.rawValue)
+        term = record.term
     }
 
-    package var term: Term { Term(UInt64(shortTerm)) }
     var isHole: Bool { segment == 0 }
     package var isDamaged: Bool { lengthAndKind >> 31 != 0 }
     var isReadable: Bool { !isHole && !isDamaged }
@@ -32,7 +30,7 @@ package struct EntryRef: Equatable {
 
     /// Whether two replicas have the same entry.
     func matches(_ other: EntryRef) -> Bool {
-        shortTerm == other.shortTerm && checksum == other.checksum && length == other.length && kind == other.kind
+        term == other.term && checksum == other.checksum && length == other.length && kind == other.kind
     }
 }
 
@@ -138,7 +136,7 @@ struct ReplicaLog {
     }
 
     private func plausible(_ record: WrittenRecord) -> Bool {
-        record.length < 1 << 24 && record.term.rawValue <= UInt64(UInt32.max) && record.detail <= 2
+        record.length < 1 << 24 && record.term.rawValue >> 53 == 0 && record.detail <= 2
             && record.index.rawValue <= 1 << 62
     }
 

@@ -4,8 +4,12 @@ extension RecordBytes {
     /// Whether it is a deposit or a withdrawal.
     @inline(__always) var isCash: Bool { kind == Kind.deposit || kind == Kind.withdrawal }
 
+    /// Whether it is a withdrawal that the central bank has paid out already.
+    var isPaidOut: Bool { kind == Kind.withdrawal && timeoutOrReason == 1 }
+
     var isRightCash: Bool {
-        act == .payment && authorisedBy == .nobody && timeoutOrReason == 0 && acceptBy == 0 && creditor == 0
+        act == .payment && authorisedBy == .nobody && (timeoutOrReason == 0 || isPaidOut) && acceptBy == 0
+            && creditor == 0
     }
 }
 
@@ -23,8 +27,12 @@ extension ShardModel {
         if others.contains(where: { $0.rawValue == accounts[row].kind }) { return .unsupported }
         if accounts[row].currency != record.currency { return .currencyNotAccepted }
         let isDeposit = record.kind == RecordBytes.Kind.deposit
-        if !isDeposit, !accounts[row].mayWithdraw { return .debtorSuspended }
-        if !isDeposit, Int128(record.amount) > withdrawable(row) { return .insufficientFunds }
+        if record.isPaidOut {
+            accounts[row].wasLowered = true
+        } else if !isDeposit {
+            if !accounts[row].mayWithdraw { return .debtorSuspended }
+            if Int128(record.amount) > withdrawable(row) { return .insufficientFunds }
+        }
 
         accounts[row].prefunded += isDeposit ? Int128(record.amount) : -Int128(record.amount)
         tally(record.currency) {

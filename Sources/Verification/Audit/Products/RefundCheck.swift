@@ -65,6 +65,9 @@ struct RefundCheck {
         }
         // On a live cluster, the payment may be in an entry that the replay of this shard has not reached.
         guard shard.isComplete, shard.index >= shard.log.through else { return .unknown }
+        if replay.isBackup, model.outcome(of: id) ?? Outcome.reserved.rawValue == Outcome.reserved.rawValue {
+            return .unknown
+        }
         // A replay that starts from a checkpoint has some outcomes of earlier payments, but not their amounts.
         guard let outcome = model.outcome(of: id) else { return model.wouldKnow(id) ? .notAccepted : .unknown }
         return outcome == Outcome.accepted.rawValue ? .unknown : .notAccepted

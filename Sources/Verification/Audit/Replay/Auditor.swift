@@ -11,12 +11,27 @@ package struct AuditScope: Sendable {
     func includes(_ number: Int) -> Bool { number == 0 || shard.map { Int($0.rawValue) == number } ?? true }
 }
 
+/// What a running node says of its replica of a clearing shard.
+package struct ReportedState: Sendable {
+    let cluster: String
+    let node: NodeID
+    let shard: Int
+    let epoch: Epoch
+    let applied: LogIndex
+    let runningHash: UInt64
+
+    package init(cluster: String, node: NodeID, shard: ShardID, term: Term, applied: LogIndex, runningHash: UInt64) {
+        (self.cluster, self.node, self.shard, epoch) = (cluster, node, Int(shard.rawValue), term.epoch)
+        (self.applied, self.runningHash) = (applied, runningHash)
+    }
+}
+
 /// Replays the log of every shard with its own decoder and its own model, and compares the results.
 ///
 /// ```
 ///  data directories ──► NodeReader ──► ReplicaLog (per node and shard)
 ///                                          │ same entry everywhere? committed up to where?
-///                                      ShardLog (per shard)
+///          a backup ──► BackupLog,   or ShardLog (per shard)
 ///                                          │ entries in the order of ledger time
 ///          DirectoryModel ──────────► ShardModel ──► StreamBook: closed batches = applied batches?
 ///          (group 0)                       │         books: debits = credits + in flight?
@@ -27,7 +42,7 @@ package struct AuditScope: Sendable {
 ///                                                     └─ products: what only all shards together can show
 /// ```
 /// The audit shares only `ClearingModel` and the checksum with the program that wrote the logs. It reads the formats as
-/// docs/reference/log.md and docs/reference/entries.md describe them. It does not write, lock or create anything.
+/// log.md, entries.md and backup.md in docs/reference describe them. It does not write, lock or create anything.
 package enum Auditor {
     /// Audits a live or stopped cluster. The directories are read twice. The second reading is needed on a live
     /// cluster: it completes the data that the first one needs (see `Replay`).
@@ -73,10 +88,56 @@ package enum Auditor {
 
         let replay = Replay(topology: topology, logs: logs, checkpoints: checkpoints, scope: scope, findings: findings)
         replay.run(firstCut: firstCut, progress: progress)
+        findings.report.nodesRead = readers.count
+        return finish(replay, journal, notifications, scope, findings, progress)
+    }
+
+    /// Audits a backup, also while it is written. It needs nothing else of the cluster.
+    ///
+    /// - Parameters:
+    ///   - states: what the running nodes have just reported. Those of other clusters are ignored.
+    ///   - patience: how many tenths of a second the backup may take to reach these states.
+    package static func run(
+        backup path: String, states: [ReportedState] = [], patience: Int = 50, journal: String? = nil,
+        notifications: String? = nil, scope: AuditScope = AuditScope(), progress: (String, Double) -> Void = { _, _ in }
+    ) -> AuditReport {
+        let findings = Findings()
+        let journal = JournalFile(journal, findings: findings)
+        let notifications = JournalFile(notifications, findings: findings)
+        guard let folder = BackupFolder(path, findings: findings) else { return findings.report }
+        let (topology, files) = (folder.topology, FileCache())
+        if let shard = scope.shard, !(1...topology.shardCount).contains(Int(shard.rawValue)) {
+            findings.unchecked("the backup has no shard \(shard)")
+        }
+        let states = states.filter { $0.cluster == topology.cluster.description && scope.includes($0.shard) }
+        folder.advance(to: states, patience: patience)
+        let logs = (0...topology.shardCount).map { BackupLog(shard: $0, in: folder, files: files, findings: findings) }
+        let replay = Replay(
+            topology: topology, logs: logs, checkpoints: logs.flatMap(\.checkpoints), scope: scope, findings: findings)
+        for shard in replay.shards {
+            shard.states = states.filter { $0.shard == shard.log.shard && $0.epoch == shard.log.epoch }
+            shard.compareStates()
+        }
+        replay.run(firstCut: logs.map(\.through), progress: progress)
+        if case let rest = states.count - findings.report.replicasCompared, rest > 0, scope.day == nil {
+            findings.note(
+                "\(rest) of \(states.count) running replicas were not compared: the backup lacks their last entry")
+        }
+        findings.report.leftOut.append(
+            "the sums of windows that some shard has not closed in the backup: its logs end at different moments")
+        return finish(replay, journal, notifications, scope, findings, progress)
+    }
+
+    /// The checks that follow the replay.
+    private static func finish(
+        _ replay: Replay, _ journal: JournalFile?, _ notifications: JournalFile?, _ scope: AuditScope,
+        _ findings: Findings, _ progress: (String, Double) -> Void
+    ) -> AuditReport {
         var bytes = 0
         for shard in replay.shards where scope.includes(shard.log.shard) {
             guard let model = shard.model else { continue }
-            RunCheck(model, findings: findings).run(shard.log.holders, isPartial: scope.day != nil) { size, done in
+            let check = RunCheck(model, isBackup: replay.isBackup, findings: findings)
+            check.run(shard.log.runs, isPartial: scope.day != nil) { size, done in
                 bytes += size
                 guard bytes >> 28 != (bytes - size) >> 28 else { return }
                 progress(
@@ -93,7 +154,6 @@ package enum Auditor {
         if let journal { JournalCheck(journal: journal, replay: replay, findings: findings).run() }
         if let notifications { NotificationCheck(journal: notifications, replay: replay, findings: findings).run() }
         sum(replay, scope, findings)
-        findings.report.nodesRead = readers.count
         return findings.report
     }
 
@@ -130,7 +190,7 @@ package enum Auditor {
         for shard in [replay.directory] + shards {
             findings.report.shards.append(
                 AuditReport.Shard(
-                    shard: ShardID(UInt16(shard.log.shard)), replicas: shard.log.holders.count,
+                    shard: ShardID(UInt16(shard.log.shard)), replicas: shard.log.replicas,
                     committed: LogIndex(shard.index), records: shard.model?.records ?? 0,
                     accepted: shard.model?.payments ?? 0, isComplete: shard.isComplete))
         }
@@ -147,16 +207,11 @@ package enum Auditor {
         if replay.directory.isComplete, let fault = replay.windows.fault { findings.problem(fault) }
         // Without the complete replay of all shards these sums mean nothing.
         guard replay.shards.allSatisfy(\.isComplete) else { return }
-        findings.report.balances = replay.streams.balances(of: models)
+        findings.report.balances = replay.streams.balances(of: models, onlyClosed: replay.isBackup)
         findings.report.cash = replay.windows.cash(of: models)
         for balance in findings.report.balances {
             findings.report.imbalance += balance.difference
-            guard let fault = balance.fault else { continue }
-            if balance.first > WindowID(1), balance.window <= replay.streams.joinedThrough {
-                findings.unchecked("\(fault). A restart of credits may have booked the difference in an earlier window")
-            } else {
-                findings.problem(fault)
-            }
+            if let fault = balance.fault { findings.problem(fault) }
         }
         for fault in findings.report.cash.compactMap(\.fault) { findings.problem(fault) }
     }

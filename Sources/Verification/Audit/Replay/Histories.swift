@@ -1,3 +1,5 @@
+import ClearingModel
+
 /// Finds out whether the logs of one shard belong to one history. They do not if some disks were lost or restored from
 /// an old image, and their nodes then continued without entries that others still have. In that case the history on a
 /// quorum is authoritative, because it answers the clients.
@@ -9,8 +11,7 @@ struct Histories {
     private struct Side {
         var living: [NodeReader]
         var hasQuorum: Bool
-        /// The highest rank decides: a quorum wins, otherwise the newest log, by last term and then by last entry. A
-        /// group that continued after `recover` has the later term.
+        /// The highest rank decides: a quorum wins, otherwise the newest log, by last term and then by last entry.
         var rank: (Int, UInt64, UInt64)
     }
 
@@ -70,6 +71,18 @@ struct Histories {
             + others.joined(separator: ", ")
             + ". Disks were lost or restored from an old image, and are in use without the others' entries: keep "
             + "all disks"
+    }
+
+    /// The logs of earlier epochs that regard an entry as committed which no log of the newest epoch has.
+    static func givenUp(of holders: [NodeReader], shard: Int, committed: (NodeReader) -> UInt64) -> [NodeReader] {
+        func epoch(_ reader: NodeReader) -> Epoch { Term(reader.logs[shard].lastTerm).epoch }
+        let newest = holders.map(epoch).max() ?? .zero
+        return holders.filter { old in
+            let last = max(committed(old), old.logs[shard].hint)
+            guard epoch(old) < newest, last > 0 else { return false }
+            guard let term = old.logs[shard].term(last) else { return true }
+            return !holders.contains { epoch($0) == newest && $0.logs[shard].term(last) == term }
+        }
     }
 
     private static func judge(_ side: [NodeReader], _ living: [NodeReader], _ shard: Int) -> Side {

@@ -1,10 +1,19 @@
 import ClearingModel
+import Text
 
 /// Compares the journal of a load generator with the decisions of the replay.
-struct JournalCheck {
-    let journal: JournalFile
-    let replay: Replay
-    let findings: Findings
+final class JournalCheck {
+    private let journal: JournalFile
+    private let replay: Replay
+    private let findings: Findings
+    /// How many acknowledged decisions each epoch has lost.
+    private var lostIn: [Epoch: Int] = [:]
+    /// How many came after the end of a backup.
+    private var afterEnd = 0
+
+    init(journal: JournalFile, replay: Replay, findings: Findings) {
+        (self.journal, self.replay, self.findings) = (journal, replay, findings)
+    }
 
     func run() {
         var beforeStart = 0
@@ -18,6 +27,16 @@ struct JournalCheck {
             }
         }
         findings.report.duplicated = UInt64(duplicated.count)
+        for (epoch, count) in lostIn.sorted(by: { $0.key < $1.key }) {
+            findings.note(
+                "\(journal.path): epoch \(epoch) has lost \(count.counted("acknowledged decision")). Their "
+                    + "institutions must send them again; --lost lists them")
+        }
+        if afterEnd > 0 {
+            findings.unchecked(
+                "\(journal.path): the backup ends before \(afterEnd.counted("acknowledged decision")). A restore "
+                    + "would lose them; --lost lists them")
+        }
         guard beforeStart > 0 else { return }
         findings.unchecked(
             "\(journal.path): \(beforeStart) acknowledged decisions are in entries that no node has any more")
@@ -41,6 +60,9 @@ struct JournalCheck {
                 "\(name(line)): entry \(line.index) of shard \(line.shard) cannot be read any more")
         }
         guard id == line.id else { return lose(line, "the record there is \(TransactionID(id))", in: shard) }
+        if head.ledgerTime != line.ledgerTime, model.epoch(thatLost: line.ledgerTime) != nil {
+            return lose(line, "the record there is a repeat", in: shard)
+        }
         if head.ledgerTime != line.ledgerTime || UInt64(head.window) != line.window {
             findings.problem(
                 "\(name(line)): acknowledged with ledger time \(line.ledgerTime) and window \(line.window), entry "
@@ -81,6 +103,8 @@ struct JournalCheck {
         }
         findings.report.missing += 1
         findings.report.lost.append(TransactionID(line.id))
+        if let epoch = shard?.model?.epoch(thatLost: line.ledgerTime) { return lostIn[epoch, default: 0] += 1 }
+        if replay.isBackup, line.ledgerTime > shard?.model?.ledgerTime ?? .max { return afterEnd += 1 }
         let elsewhere = shard?.log.node(with: line.id, index: line.index, slot: Int(line.slot))
         findings.problem(
             "\(name(line)): acknowledged in \(line.place), and \(why): an acknowledged decision is lost"

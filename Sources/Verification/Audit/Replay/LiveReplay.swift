@@ -76,17 +76,20 @@ package final class LiveReplay {
 
     private func model(_ shard: ShardID) -> ShardModel { models[Int(shard.rawValue) - 1] }
 
-    /// The first problem; `nil` if there is none. A restart of credits can end a problem.
+    /// The first problem; `nil` if there is none. An epoch can end a problem of a stream.
     package var problem: String? {
-        findings.report.problems.first ?? streams.faults.first
-            ?? directory.windows.uneven.first { $0.key.window > streams.joinedThrough }?.fault
+        findings.report.problems.first ?? streams.faults.first ?? directory.windows.faults(of: models).first
     }
+
+    /// Says that the logs may have lost entries of the epochs before this one. Call it before the surviving entries are
+    /// applied. Then shards may have used pages and windows that the directory's log lacks.
+    package func announce(_ epoch: Epoch) { directory.windows.announce(epoch) }
 
     /// Applies one committed data entry.
     package func apply(_ payload: UnsafeRawBufferPointer, shard: ShardID, index: LogIndex, term: Term) {
         do throws(DecodeError) {
             if shard.isDirectory {
-                try directory.apply(payload, index: index.rawValue)
+                try directory.apply(payload, index: index.rawValue, term: term)
             } else {
                 entries[Int(shard.rawValue) - 1].add(payload, at: index.rawValue)
                 try model(shard).apply(payload, index: index.rawValue, term: term.rawValue)
@@ -150,10 +153,12 @@ package final class LiveReplay {
     }
 
     /// All changes of blocks up to the directory version that a shard has, oldest first; `nil` = its copy of the
-    /// directory is not complete.
+    /// directory is not complete, or has changes that the directory has lost.
     package func blockChanges(knownTo shard: ShardID) -> [AccountBlock]? {
         let model = model(shard)
-        guard model.directoryCursor == model.directoryVersion else { return nil }
+        guard model.directoryCursor == model.directoryVersion, !directory.hasLost(model.directoryVersion) else {
+            return nil
+        }
         return directory.blockChanges.prefix { $0.version <= model.directoryVersion }.map(\.block)
     }
 
@@ -191,7 +196,7 @@ package final class LiveReplay {
         return row >= 0 ? model.accounts[row] : nil
     }
 
-    /// Whether a participant's net debit cap was ever lowered, or credits were taken back from it. Only then may it owe
+    /// Whether a participant's net debit cap was ever lowered, or an epoch took money from it. Only then may it owe
     /// more than allowed.
     package func wasLowered(_ participant: ParticipantID, in shard: ShardID) -> Bool {
         account(participant, shard)?.wasLowered ?? false
@@ -228,6 +233,9 @@ package final class LiveReplay {
         streams.balances(of: models).compactMap(\.fault).first
             ?? directory.windows.cash(of: models).compactMap(\.fault).first
     }
+
+    /// The epoch of the last applied entry of a clearing shard.
+    package func epoch(of shard: ShardID) -> Epoch { model(shard).epoch }
 
     // MARK: Windows
 

@@ -4,7 +4,8 @@ import ClearingModel
 /// notified of an accepted payment, each of them once. Only the instructing participant is notified of a rejected one.
 /// Deposits and withdrawals have no payee.
 ///
-/// The journal contains results. A reservation is no result, but its end is one.
+/// The journal contains results. A reservation is no result, but its end is one. A notification that its subscriber
+/// was later told to be lost does not count.
 struct NotificationCheck {
     private static let hearers = ["payer", "payee", "institution"]
     private static let payee: UInt8 = 0b010
@@ -16,7 +17,13 @@ struct NotificationCheck {
     func run() {
         // For each shard, who was notified of each of its records. The bits are those of `JournalLine.roles`.
         var roles = replay.shards.map { [UInt8](repeating: 0, count: $0.model?.outcomes.ordinals.count ?? 0) }
-        journal.forEachLine { check($0, &roles) }
+        let losses = Dictionary(grouping: journal.losses(), by: \.shard)
+        journal.forEachLine { line in
+            let isTakenBack = losses[line.shard]?.contains {
+                $0.subscriber == line.subscriber && $0.number > line.number && $0.lostAfter! < line.ledgerTime
+            }
+            if isTakenBack != true { check(line, &roles) }
+        }
         for (shard, roles) in zip(replay.shards, roles) { findMissing(shard, roles) }
     }
 
@@ -35,11 +42,15 @@ struct NotificationCheck {
         let shard = replay.shard(line.shard)
         // Either the entry is past its retention, or nobody knows what the log has there.
         if let shard, line.index <= shard.start || !shard.isComplete { return }
+        if let shard, replay.isBackup, line.index > shard.index { return }
+        let mayBeLost = shard?.model?.epoch(thatLost: line.ledgerTime) != nil
         let slot = Int(clamping: line.slot)
         guard let outcomes = shard?.model?.outcomes, case .decided(let code?) = line.answer,
             let ordinal = outcomes.ordinal(index: line.index, slot: slot), outcomes[ordinal] == code,
-            outcomes.id(index: line.index, slot: slot) == line.id
+            outcomes.id(index: line.index, slot: slot) == line.id,
+            !mayBeLost || outcomes.head(index: line.index)?.ledgerTime == line.ledgerTime
         else {
+            if mayBeLost { return }
             return wrong(line, "a subscriber got this notification for \(line.place), which decided something else")
         }
         let audience = Self.audience(code)

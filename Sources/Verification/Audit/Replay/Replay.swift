@@ -8,10 +8,12 @@ final class Replay {
     let shards: [ShardReplay]
     let streams: StreamBook
     let windows: WindowBook
+    /// The logs of a backup end at different moments. So a shard may have used what another log does not have yet.
+    let isBackup: Bool
     private let findings: Findings
 
     init(
-        topology: ClusterTopology, logs: [ShardLog], checkpoints: [CheckpointFile], scope: AuditScope,
+        topology: ClusterTopology, logs: [any CommittedLog], checkpoints: [CheckpointFile], scope: AuditScope,
         findings: Findings
     ) {
         let streams = StreamBook(shardCount: topology.shardCount)
@@ -19,6 +21,7 @@ final class Replay {
         self.topology = topology
         self.findings = findings
         self.streams = streams
+        isBackup = logs[0] is BackupLog
         windows = model.windows
         directory = ShardReplay(
             log: logs[0], model: nil, directory: model, checkpoints: checkpoints, findings: findings)
@@ -39,6 +42,7 @@ final class Replay {
 
     /// - Parameter firstCut: for each shard, the last committed entry when the nodes were read for the first time.
     func run(firstCut: [UInt64], progress: (String, Double) -> Void) {
+        for shard in shards { windows.announce(isBackup ? Epoch(.max) : shard.log.epoch) }
         // The directory does not depend on the shards. It is replayed first, so that the shards find all its changes.
         directory.target = directory.log.through
         while directory.nextTime(directory.target) != nil { directory.step() }
@@ -58,7 +62,7 @@ final class Replay {
                 announced = done + 1_000_000
             }
         }
-        extend()
+        if !isBackup { extend() }
         judge()
     }
 
@@ -103,17 +107,12 @@ final class Replay {
         }
     }
 
-    /// Adds the errors that no restart has corrected.
+    /// Adds the errors that no epoch explains, and says what the epochs have changed.
     private func judge() {
-        for fault in streams.faults { findings.problem(fault) }
-        for window in windows.uneven {
-            if window.key.window > streams.joinedThrough {
-                findings.problem(window.fault)
-            } else {
-                findings.note(
-                    "\(window.fault). Credits were restarted, and another window has the difference: settle both "
-                        + "together")
-            }
-        }
+        let models = shards.compactMap(\.model)
+        for fault in streams.faults + windows.faults(of: models) { findings.problem(fault) }
+        for epoch in models.epochs { findings.note(models.describe(epoch)) }
+        for fault in streams.endedFaults { findings.note("\(fault). A later epoch has corrected that") }
+        findings.report.epoch = models.epochs.last ?? .zero
     }
 }

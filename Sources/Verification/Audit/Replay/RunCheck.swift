@@ -4,6 +4,7 @@ import ClearingModel
 final class RunCheck {
     private let model: ShardModel
     private let findings: Findings
+    private let isBackup: Bool
     private let buffer = ScratchBuffer()
     /// The digests of the index that names and first blocks state, by ordinal.
     private var digests: [UInt64: (value: UInt64, run: String)] = [:]
@@ -16,8 +17,8 @@ final class RunCheck {
     /// Believed rows of which a merge may have dropped that version.
     private var replaced: Set<UInt64> = []
 
-    init(_ model: ShardModel, findings: Findings) {
-        self.model = model
+    init(_ model: ShardModel, isBackup: Bool, findings: Findings) {
+        (self.model, self.isBackup) = (model, isBackup)
         self.findings = findings
         unconfirmed = model.restored.fromFacts
     }
@@ -25,8 +26,8 @@ final class RunCheck {
     /// - Parameters:
     ///   - isPartial: leaves out the runs that have nothing to do with the replayed records.
     ///   - progress: gets the number of bytes of each file that was read, and the part of the runs that is done.
-    func run(_ readers: [NodeReader], isPartial: Bool, progress: (Int, Double) -> Void) {
-        let holders = Dictionary(grouping: readers.flatMap { node in (node.names() ?? []).map { ($0, node) } }, by: \.0)
+    func run(_ files: [(name: String, node: NodeReader)], isPartial: Bool, progress: (Int, Double) -> Void) {
+        let holders = Dictionary(grouping: files, by: \.name)
         let runs = holders.keys.sorted().compactMap(RunName.init).filter { run in
             let needed = (run.hasSlots ? firstSlot : model.products.refunds.firstOrdinal)..<UInt64.max
             let isNeeded = run.ordinals.overlaps(needed) && run.ordinals.lowerBound < model.nextOrdinal
@@ -63,7 +64,9 @@ final class RunCheck {
                 "\(file.path): \(text). Its checksums are right: keep the disk, and replace it by an empty one")
         }
         if let fault = blocks.fault { problem(fault) }
-        if blocks.damaged > 0 {
+        if blocks.damaged > 0, isBackup {
+            findings.problem("\(file.path) is damaged: take it from a copy")
+        } else if blocks.damaged > 0 {
             findings.note(
                 "\(file.path) has \(blocks.damaged.counted("damaged block")): the node copies them from a peer")
         } else if !isCompared {

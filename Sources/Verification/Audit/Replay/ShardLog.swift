@@ -1,8 +1,37 @@
 import ClearingModel
 
+typealias CommittedEntry = (term: Term, isData: Bool, payload: UnsafeRawBufferPointer)
+
+/// The committed entries of one shard: those of the nodes, or those of a backup.
+protocol CommittedLog: EntrySource {
+    var shard: Int { get }
+    /// The replay starts after this entry at the earliest, and ends with `through`.
+    var base: UInt64 { get }
+    var through: UInt64 { get }
+    /// That of the newest entry.
+    var epoch: Epoch { get }
+    var hasQuorum: Bool { get }
+    var replicas: Int { get }
+    /// The files that may be runs of this history.
+    var runs: [(name: String, node: NodeReader)] { get }
+    /// Whether a checkpoint belongs to this history.
+    func counts(_ checkpoint: CheckpointFile) -> Bool
+    /// The payload is valid until the next call.
+    func entry(_ index: UInt64, in buffer: ScratchBuffer) -> CommittedEntry?
+    /// Where an entry is, and why it cannot be read, for messages.
+    func place(of index: UInt64) -> String?
+    func copies(of index: UInt64) -> String
+    /// A node that has this id at this position of its log. The log may also belong to another history.
+    func node(with id: IDWords, index: UInt64, slot: Int) -> NodeID?
+}
+
+extension CommittedLog {
+    var name: String { shard == 0 ? "directory" : "shard \(shard)" }
+}
+
 /// The logs of one shard from all nodes. Finds out which entries are committed, whether the replicas agree, and from
 /// where to read each entry.
-final class ShardLog: EntrySource {
+final class ShardLog: CommittedLog {
     let shard: Int
     private let readers: [NodeReader]
     private let findings: Findings
@@ -14,6 +43,8 @@ final class ShardLog: EntrySource {
     private var reach: [UInt64] = []
     /// The nodes whose log of this shard contradicts that history.
     private var outsiders: [NodeReader] = []
+    /// Those of them whose entries an epoch has given up.
+    private var givenUp: [NodeReader] = []
     /// The nodes that never had a replica of this shard, or whose replica was removed.
     private var sleepers: [NodeID] = []
     private var contradiction: String?
@@ -24,6 +55,7 @@ final class ShardLog: EntrySource {
     /// The replay starts after this entry. Either this entry is past its retention, or no node fetched it after a
     /// snapshot.
     private(set) var base: UInt64 = 0
+    private(set) var epoch = Epoch.zero
     private var voters: Voters?
     /// The index from which `voters` are in force.
     private var lastChange: UInt64 = 0
@@ -37,7 +69,8 @@ final class ShardLog: EntrySource {
         self.findings = findings
     }
 
-    var name: String { shard == 0 ? "directory" : "shard \(shard)" }
+    var replicas: Int { holders.count }
+    var runs: [(name: String, node: NodeReader)] { holders.flatMap { node in (node.names() ?? []).map { ($0, node) } } }
     func log(_ reader: NodeReader) -> ReplicaLog { reader.logs[shard] }
 
     /// Whether the logs of a quorum could be read.
@@ -58,11 +91,15 @@ final class ShardLog: EntrySource {
             max(log(reader).vouched, checkpoints.filter { $0.node == reader.node }.map(\.index).max() ?? 0)
         }
         let replicas = readers.filter { log($0).hasRecords && !sleepers.contains($0.node) }
-        let histories = Histories(of: replicas, shard: shard, committed: committed)
-        (holders, outsiders, contradiction) = (histories.authoritative, histories.outsiders, histories.contradiction)
+        givenUp = Histories.givenUp(of: replicas, shard: shard, committed: committed)
+        let counted = replicas.filter { replica in !givenUp.contains { $0 === replica } }
+        let histories = Histories(of: counted, shard: shard, committed: committed)
+        (holders, contradiction) = (histories.authoritative, histories.contradiction)
+        outsiders = histories.outsiders + givenUp
         base = lastMissing()
         guard let newest = ReplicaLog.newest(of: histories.living.map(log)) else { return }
         voters = newest.voters(at: newest.last)
+        epoch = Term(newest.lastTerm).epoch
         lastChange = newest.memberships.last?.index ?? 0
         // The log of a former member may end with stray entries that are older than all that the newest log has.
         reach = holders.map {
@@ -79,7 +116,6 @@ final class ShardLog: EntrySource {
         through = max(through, agreed)
     }
 
-    /// Whether a checkpoint belongs to the authoritative history.
     func counts(_ checkpoint: CheckpointFile) -> Bool {
         !outsiders.contains { $0.node == checkpoint.node } && !sleepers.contains(checkpoint.node)
     }
@@ -119,6 +155,11 @@ final class ShardLog: EntrySource {
             findings.unchecked(
                 "\(name): only \(readableVoters) of \(voters?.voters.count ?? 0) voters' logs could be read, no "
                     + "quorum: which entries after \(firm) are committed is unknown")
+        }
+        for reader in givenUp {
+            findings.note(
+                "\(name): the log of node \(reader.node) ends before epoch \(epoch), which may have given its last "
+                    + "entries up. It does not count")
         }
         if let contradiction { findings.problem("\(name): \(contradiction)") }
         let floor = min(base, holders.map { log($0).floor }.min() ?? 0)
@@ -175,7 +216,7 @@ final class ShardLog: EntrySource {
     }
 
     /// Reads the payload of an entry into `buffer` and checks it again. If that fails, it tries another replica.
-    func read(_ index: UInt64, into buffer: ScratchBuffer) -> (found: Found, payload: UnsafeRawBufferPointer)? {
+    func entry(_ index: UInt64, in buffer: ScratchBuffer) -> CommittedEntry? {
         var payload = UnsafeRawBufferPointer(start: nil, count: 0)
         let found = find(index) { found in
             let target = buffer.prefix(found.ref.length)
@@ -188,8 +229,10 @@ final class ShardLog: EntrySource {
             findings.note("\(name), entry \(index) can no longer be read at \(found.place)")
             return false
         }
-        return found.map { ($0, payload) }
+        return found.map { ($0.ref.term, $0.ref.kind == WrittenRecord.data, payload) }
     }
+
+    func place(of index: UInt64) -> String? { find(index)?.place }
 
     func read(_ index: UInt64, _ offset: Int, into target: UnsafeMutableRawBufferPointer) -> Bool {
         find(index).map { read($0, offset, into: target) } ?? false
@@ -200,7 +243,6 @@ final class ShardLog: EntrySource {
             && files.read(found.reader, found.ref.segment, Int(found.ref.offset) + offset, into: target)
     }
 
-    /// A node that has this id at this position of its log. The log may also belong to another history.
     func node(with id: IDWords, index: UInt64, slot: Int) -> NodeID? {
         (outsiders + holders).first { reader in
             guard let ref = log(reader).ref(index), ref.isReadable, ref.kind == WrittenRecord.data else { return false }
@@ -211,7 +253,6 @@ final class ShardLog: EntrySource {
         }?.node
     }
 
-    /// Describes why the replicas of an entry cannot be read, for a message.
     func copies(of index: UInt64) -> String {
         holders.indices.map { at in
             "node \(holders[at].node): " + (copy(index, at).map { "damaged at \($0.place)" } ?? "not there")

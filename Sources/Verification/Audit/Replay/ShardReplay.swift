@@ -2,7 +2,7 @@ import ClearingModel
 
 /// Replays the committed log of one shard with its model.
 final class ShardReplay {
-    let log: ShardLog
+    let log: any CommittedLog
     /// `nil` for the directory, which has its own model.
     let model: ShardModel?
     private let directory: DirectoryModel
@@ -23,6 +23,8 @@ final class ShardReplay {
     /// The payload of the entry at `index`, if it is a data entry and was not applied yet.
     private var next: UnsafeRawBufferPointer?
     private var checkpoints: [CheckpointFile]
+    /// What running nodes have reported of this shard, and is not compared yet.
+    var states: [ReportedState] = []
     /// The replay starts after this entry.
     private(set) var start: UInt64 = 0
     /// The replay of one day ends when this day has closed.
@@ -32,7 +34,8 @@ final class ShardReplay {
 
     /// - Parameter isLeftOut: the shard is not replayed, and never complete.
     init(
-        log: ShardLog, model: ShardModel?, directory: DirectoryModel, checkpoints: [CheckpointFile], findings: Findings,
+        log: any CommittedLog, model: ShardModel?, directory: DirectoryModel, checkpoints: [CheckpointFile],
+        findings: Findings,
         day: BusinessDay? = nil, isLeftOut: Bool = false
     ) {
         self.day = day
@@ -104,7 +107,7 @@ final class ShardReplay {
     func nextTime(_ limit: UInt64) -> UInt64? {
         if let next { return index <= limit ? next.little(8, UInt64.self) : nil }
         while !isStuck, index < limit {
-            guard let (found, payload) = log.read(index + 1, into: buffer) else {
+            guard let (entryTerm, isData, payload) = log.entry(index + 1, in: buffer) else {
                 isStuck = true
                 findings.unchecked(
                     "\(log.name): entry \(index + 1) cannot be read anywhere (\(log.copies(of: index + 1))): "
@@ -112,11 +115,11 @@ final class ShardReplay {
                 return nil
             }
             index += 1
-            if found.ref.term.rawValue < term {
-                findings.problem("\(log.name), entry \(index): term \(found.ref.term) after term \(term)")
+            if entryTerm.rawValue < term {
+                findings.problem("\(log.name), entry \(index): term \(entryTerm) after term \(term)")
             }
-            term = found.ref.term.rawValue
-            guard found.ref.kind == WrittenRecord.data else {
+            term = entryTerm.rawValue
+            guard isData else {
                 compareCheckpoints(through: index)
                 continue
             }
@@ -138,7 +141,7 @@ final class ShardReplay {
             if let model {
                 try model.apply(payload, index: index, term: term)
             } else {
-                try directory.apply(payload, index: index)
+                try directory.apply(payload, index: index, term: Term(term))
             }
         } catch {
             return bad("\(error)")
@@ -149,15 +152,28 @@ final class ShardReplay {
 
     private func bad(_ why: String) {
         isStuck = true
-        let place = log.find(index).map { " (\($0.place))" } ?? ""
+        let place = log.place(of: index).map { " (\($0))" } ?? ""
         findings.problem("\(log.name), entry \(index)\(place): its checksum is right, but it is no entry: \(why)")
     }
 
     // MARK: - Checkpoints
 
+    /// Compares what running nodes have reported of this entry with the model.
+    func compareStates() {
+        while let model, let at = states.firstIndex(where: { $0.applied.rawValue == index }) {
+            let state = states.remove(at: at)
+            findings.report.replicasCompared += 1
+            guard state.runningHash != model.runningHash else { continue }
+            findings.problem(
+                "\(log.name): node \(state.node) has the running hash \(state.runningHash) after entry \(index), the "
+                    + "replay \(model.runningHash). Its ledger and the backup disagree: keep its disk")
+        }
+    }
+
     /// Compares checkpoints with the model. The running hash in a checkpoint contains every outcome and every batch of
     /// that node's ledger.
     private func compareCheckpoints(through index: UInt64) {
+        compareStates()
         while let first = checkpoints.first, first.index <= index {
             checkpoints.removeFirst()
             guard let model, first.index == index else { continue }

@@ -6,6 +6,11 @@ final class DirectoryModel {
     /// The changes by version. Of the changes before a restored state it has only those that are still in force.
     private var changes: [UInt64: DirectoryItem] = [:]
     private(set) var version: UInt64 = 0
+    /// The last version of each earlier epoch that the replay has seen.
+    private var ends: [Epoch: UInt64] = [:]
+    /// From the first entry of an epoch until its `epochBegins`.
+    private var isRecalling = false
+    private var epoch: Epoch { DirectoryVersion(version).epoch }
     /// The version of the state from which the replay started.
     private var restoredVersion: UInt64 = 0
     /// The version of the last change of each record.
@@ -34,7 +39,7 @@ final class DirectoryModel {
     private var secretSince = UInt64.max
 
     /// `nil` = the first map, which is in no entry.
-    private var map: MapBytes?
+    private(set) var map: MapBytes?
 
     /// The windows do not belong to any version.
     let windows: WindowBook
@@ -53,7 +58,7 @@ final class DirectoryModel {
     }
 
     /// Applies one entry of the directory's log.
-    func apply(_ payload: UnsafeRawBufferPointer, index: UInt64) throws(DecodeError) {
+    func apply(_ payload: UnsafeRawBufferPointer, index: UInt64, term: Term) throws(DecodeError) {
         let head = try EntryHead(payload)
         guard head.records == 0, head.firstOrdinal == 0, head.windows == .first else {
             throw DecodeError("an entry of the directory has no records, ordinal 0 and only window 1")
@@ -63,6 +68,11 @@ final class DirectoryModel {
                 "directory, entry \(index): ledger time \(head.ledgerTime) does not continue \(ledgerTime)")
         }
         ledgerTime = head.ledgerTime
+        if term.epoch > epoch {
+            ends[epoch] = version
+            (version, isRecalling) = (DirectoryVersion.start(of: term.epoch).rawValue, true)
+            windows.announce(epoch)
+        }
         for (type, body) in head.sections {
             var reader = ByteReader(body)
             switch type {
@@ -74,9 +84,45 @@ final class DirectoryModel {
                 apply(new, index: index)
             case 18: try windows.apply(body)
             case 19: apply(try MapBytes(body), index: index)
+            case 20: try beginEpoch(&reader)
             default: throw DecodeError("a section of type \(type) in the directory's log")
             }
         }
+    }
+
+    /// Applies `epochBegins`: every record gets a new version, in the order of the old ones.
+    private func beginEpoch(_ reader: inout ByteReader) throws(DecodeError) {
+        let known = WindowState(open: try reader.window(), settled: try reader.window())
+        let (shared, rows) = try (reader.secret(), reader.count("rows of blocks", atMost: Limits.maximumBlocks))
+        try reader.end("the beginning of an epoch")
+        guard known.isPossible else { throw DecodeError("an epoch with windows \(known.open) and \(known.settled)") }
+        guard isRecalling else { return }
+        isRecalling = false
+        windows.begin(epoch, known)
+        version += 1
+        if secret == .none, shared != .none { (secret, secretSince) = (shared, version) }
+        let added = Array(stride(from: blocks.rows.count + emptyRows.count, to: rows, by: 1))
+        emptyRows += added
+        for item in current.values.sorted().compactMap({ changes[$0] }) + added.map({ .blockRow($0, nil) }) {
+            version += 1
+            keep(item)
+        }
+    }
+
+    /// The record has the present version.
+    private func keep(_ item: DirectoryItem) {
+        changes[version] = item
+        if let before = current.updateValue(version, forKey: item.key) { replaced[before] = version }
+    }
+
+    /// Whether this log lacks a version, and a later epoch explains that.
+    func hasLost(_ other: UInt64) -> Bool {
+        let own = DirectoryVersion(other).epoch
+        return own < windows.announced && other > lastVersion(of: own)
+    }
+
+    private func lastVersion(of other: Epoch) -> UInt64 {
+        other == epoch ? version : ends[other] ?? DirectoryVersion.start(of: other).rawValue
     }
 
     /// A map says where replicas belong, and no outcome depends on that. But some of its parts must never change.
@@ -146,9 +192,7 @@ final class DirectoryModel {
                 continue
             }
             let left = if case .block(let one) = item { place(one) } else { record(after: item) as DirectoryItem? }
-            guard let left else { continue }
-            changes[version] = left
-            if let before = current.updateValue(version, forKey: left.key) { replaced[before] = version }
+            if let left { keep(left) }
         }
     }
 
@@ -247,8 +291,21 @@ final class DirectoryModel {
 
     /// Checks a page that a shard logged. Returns `nil` if it agrees with the directory at version `newest`.
     func fault(in page: DirectoryPage) -> String? {
-        guard page.newest <= version else {
-            return "it was made from version \(page.newest), the directory's log goes only to \(version)"
+        var sent: Set<UInt64> = []
+        for (itemVersion, item) in page.items where !hasLost(itemVersion) && itemVersion <= version {
+            // A restored state lacks changes that later changes had replaced. So an old change may be unknown here.
+            let decided = changes[itemVersion]
+            if decided != item, decided != nil || itemVersion > restoredVersion {
+                return
+                    "version \(DirectoryVersion(itemVersion)) is \(item), the directory decided "
+                    + (decided.map { "\($0)" } ?? "nothing")
+            }
+            sent.insert(itemVersion)
+        }
+        if hasLost(page.newest) { return nil }
+        let newest = DirectoryVersion(page.newest)
+        guard page.newest <= lastVersion(of: newest.epoch) else {
+            return "it was made from version \(newest), the directory's log goes only to \(DirectoryVersion(version))"
         }
         if page.newest >= restoredVersion,
             calendars.last(where: { $0.since <= page.newest })?.calendar != page.calendar
@@ -258,20 +315,12 @@ final class DirectoryModel {
         if page.secret != secret, page.secret != .none || page.newest >= secretSince {
             return "its secret is not the cluster's"
         }
-        var sent: Set<UInt64> = []
-        for (itemVersion, item) in page.items {
-            // A restored state lacks changes that later changes had replaced. So an old change may be unknown here.
-            let decided = changes[itemVersion]
-            if decided != item, decided != nil || itemVersion > restoredVersion {
-                return
-                    "version \(itemVersion) is \(item), the directory decided \(decided.map { "\($0)" } ?? "nothing")"
-            }
-            sent.insert(itemVersion)
-        }
         // A change may be missing only if a later change of the same record had replaced it when the page was made.
-        for missing in page.after..<page.through where !sent.contains(missing + 1) {
+        // The beginning of an epoch replaces all earlier changes.
+        let after = max(page.after, DirectoryVersion.start(of: newest.epoch).rawValue)
+        for missing in stride(from: after, to: page.through, by: 1) where !sent.contains(missing + 1) {
             guard let item = changes[missing + 1], replaced[missing + 1] ?? .max > page.newest else { continue }
-            return "version \(missing + 1) is missing: \(item)"
+            return "version \(DirectoryVersion(missing + 1)) is missing: \(item)"
         }
         return nil
     }
@@ -282,6 +331,7 @@ final class DirectoryModel {
         try reader.stateHead(shard: 0, shardCount: 0, cluster: cluster)
         _ = try reader.take(24, "a directory's place")
         let newest: UInt64 = try reader.take()
+        isRecalling = try reader.take(UInt64.self) != .max
         _ = try reader.take(16, "a directory's counts")
         let calendar = try reader.calendar()
         secret = try reader.secret()
@@ -319,6 +369,7 @@ final class DirectoryModel {
         map = body.isEmpty ? nil : try MapBytes(body)
         changes = restored
         (version, restoredVersion) = (newest, newest)
+        windows.announce(epoch)
         if secret != .none { secretSince = newest }
         calendars = [(newest, calendar)]
         for (version, item) in restored.sorted(by: { $0.key < $1.key }) {

@@ -25,9 +25,10 @@ extension ShardModel {
 
     /// Compares the reports of the closed windows. The reader stands behind the running hash.
     private func differenceOfReports(_ reader: inout ByteReader) throws(DecodeError) -> String? {
+        _ = try reader.take(22 * reader.count("epochs", atMost: Int(Epoch.last.rawValue)), "a state's epochs")
         _ = try reader.take(52, "a state's directory")
         // Participants, permissions and blocks.
-        for size in [59, 60, 13] {
+        for size in [75, 60, 13] {
             let count = try reader.count("directory records", atMost: Limits.maximumPermissions)
             _ = try reader.take(count * size, "a state's directory")
         }
@@ -74,6 +75,11 @@ extension ShardModel {
         }
         if other.secret != secret { return "its secret is different" }
         compare("the position in the directory") { [$0.directoryCursor, $0.directoryVersion, $0.newestVersion] }
+        compare("the starts of the epochs") {
+            $0.epochStarts.map {
+                [UInt64($0.epoch.rawValue), $0.nextOrdinal, $0.ledgerTime, UInt64($0.window.rawValue)]
+            }
+        }
         compare("the horizon", \.horizon)
         compare("the calendar", \.calendar)
         if other.blocks.rows != blocks.rows { return first ?? "its blocks are different" }
@@ -88,9 +94,9 @@ extension ShardModel {
         for id in (0..<accounts.count).map({ ParticipantID(accounts[$0].id) }) {
             guard other.row(id) >= 0 else { return first ?? "it does not know participant \(id)" }
             func account(_ model: ShardModel) -> Account { model.accounts[model.row(id)] }
-            compare("net, settled, net debit cap, prefunded and sponsored money of participant \(id)") { model in
+            compare("net, settled, net debit cap, prefunded, sponsored money and dues of participant \(id)") { model in
                 let one = account(model)
-                return [one.net, one.settled, Int128(one.netDebitCap), one.prefunded, one.sponsored]
+                return [one.net, one.settled, Int128(one.netDebitCap), one.prefunded, one.sponsored, one.closedDues]
             }
             compare("participant \(id) in the open window") { account($0).totals }
             compare("whether participant \(id) may send and receive") { [account($0).maySend, account($0).mayReceive] }

@@ -11,7 +11,7 @@ extension ShardModel {
         let cursor = try StreamCursor(&reader)
         try reader.end("a confirmation")
         guard source == shard, destination >= 1, destination <= shardCount, destination != shard,
-            !outgoing[destination].isHalted
+            !outgoing[destination].isHalted, cursor.epoch == epoch
         else { return }
         guard cursor.number <= outgoing[destination].last.number else {
             return halt(

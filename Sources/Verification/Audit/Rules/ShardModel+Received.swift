@@ -5,10 +5,8 @@ extension ShardModel {
     func apply(_ batch: BatchBytes) {
         let source = batch.source
         guard batch.destination == shard, source >= 1, source <= shardCount else { return }
-        // The first batch of a restart is compared with a new stream, which has not halted.
-        let isRestart = batch.cursor.restart > incoming[source].cursor.restart
-        let cursor = isRestart ? StreamCursor(restart: batch.cursor.restart) : incoming[source].cursor
-        guard batch.cursor.restart == cursor.restart, isRestart || !incoming[source].isHalted else { return }
+        guard batch.cursor.epoch == epoch, !incoming[source].isHalted else { return }
+        let cursor = incoming[source].cursor
         if batch.cursor.number == cursor.number {
             if batch.cursor.hash != cursor.hash {
                 halt(from: source, "another batch \(cursor.name) was applied before")
@@ -26,11 +24,6 @@ extension ShardModel {
             batch.cursor.sourceTerm >= cursor.sourceTerm
         else { return halt(from: source, "batch \(batch.cursor.name) does not continue batch \(cursor.name)") }
         guard batch.directoryVersion <= directoryVersion, batch.window <= windows.open else { return }
-        if isRestart {
-            incoming[source] = Incoming(
-                cursor: cursor, totals: incoming[source].totals, ahead: incoming[source].ahead, notifiedThrough: 0)
-            streams.begin(from: source, to: shard, applied: cursor.number)
-        }
         book(batch)
     }
 
@@ -52,15 +45,13 @@ extension ShardModel {
                 "batch \(batch.cursor.name) for window \(batch.window) is complete through \(batch.completeThrough), "
                     + "but the credits of window \(complete) were complete before")
         }
-        // Totals belong to no window. After a restart, other credits may belong to a window that is closed.
+        // Totals belong to no window. In a new epoch, other credits may belong to a window that is closed.
         let window = max(batch.window, closedThrough.next)
-        if window > batch.window { streams.join(through: windows.open) }
         if batch.isTotals {
             correct(batch, in: window)
         } else {
             for row in batch.rows {
                 incoming[source].totals.add(row)
-                if window > closedThrough.next { incoming[source].ahead[window, default: CreditTotals()].add(row) }
                 change(row.participant, in: window) { $0.credit(row.amount, payments: row.payments) }
             }
             incoming[source].completeThrough = batch.completeThrough

@@ -55,6 +55,14 @@ extension ShardModel {
         nextOrdinal = try reader.take()
         _ = try reader.take(8, "a state's bytes")
         runningHash = try reader.take()
+        for _ in 0..<(try reader.count("epochs", atMost: Int(Epoch.last.rawValue))) {
+            epochStarts.append(
+                EpochStart(
+                    epoch: Epoch(try reader.take()), nextOrdinal: try reader.take(), ledgerTime: try reader.take(),
+                    window: try reader.window(), resumedAt: ledgerTime, firstUnsettled: WindowID(1)))
+        }
+        guard epoch == Term(term).epoch else { throw DecodeError("epoch \(epoch) in term \(Term(term))") }
+        directory.windows.announce(epoch)
         try restoreDirectory(&reader)
         try restoreWindows(&reader)
         try restoreDays(&reader)
@@ -80,6 +88,9 @@ extension ShardModel {
             let last = accounts.count - 1
             accounts[last].settled = try reader.money("a settled sum")
             accounts[last].prefunded = try reader.money("a prefunded sum")
+            // So far only of the settled windows.
+            accounts[last].closedDues = try reader.money("a sum of dues")
+            accounts[last].closedNet = accounts[last].settled - accounts[last].closedDues
             let held = accounts[last].settled + accounts[last].prefunded
             tally(accounts[last].currency) { $0.before += held }
         }
@@ -114,13 +125,25 @@ extension ShardModel {
         }
         closedThrough = WindowID(closed.rawValue - UInt32(count))
         firstWindow = closedThrough.next
-        for _ in 0..<count {
-            let report = try reader.report(key)
-            guard report.window == closedThrough.next else { throw DecodeError("a report is missing") }
+        let kept = try (0..<count).map { _ throws(DecodeError) in try reader.report(key) }
+        for report in kept {
             for line in report.rows {
                 let row = try known(line.participant.rawValue)
-                if report.window > settledThrough { accounts[row].net += line.totals.net }
+                if report.window > settledThrough {
+                    accounts[row].net += line.totals.net
+                } else {
+                    // `keep` adds them again.
+                    accounts[row].closedNet -= line.totals.net
+                    accounts[row].closedDues -= Int128(line.due)
+                }
             }
+        }
+        for row in 0..<accounts.count where accounts[row].closedNet != 0 {
+            let earlier = BookKey(window: closedThrough, currency: accounts[row].currency)
+            closedBooks[earlier, default: .init()].add(net: accounts[row].closedNet)
+        }
+        for report in kept {
+            guard report.window == closedThrough.next else { throw DecodeError("a report is missing") }
             keep(report)
         }
         for _ in 0..<(try reader.count("windows", atMost: Int(windows.open.rawValue - closed.rawValue))) {
@@ -194,7 +217,7 @@ extension ShardModel {
         }
     }
 
-    /// What the state says of halts and restarts in the streams to and from another shard.
+    /// What the state says of halts in the streams to and from another shard.
     private func restoreFaults(_ other: Int) {
         let start = "\(place): the state from which the replay starts has a halted stream"
         if outgoing[other].isHalted {
@@ -203,9 +226,6 @@ extension ShardModel {
         if incoming[other].isHalted {
             streams.add("\(start) from shard \(other)", \.destinationFaults, from: other, to: shard)
         }
-        // The windows may have corrections of these restarts.
-        let restarts = outgoing[other].last.restart + incoming[other].cursor.restart
-        if restarts > 0 { streams.join(through: windows.open) }
     }
 
     private func restoreStreams(_ reader: inout ByteReader) throws(DecodeError) {
@@ -222,10 +242,6 @@ extension ShardModel {
             incoming[other].notifiedThrough = try reader.take()
             outgoing[other].totals = try reader.creditTotals()
             incoming[other].totals = try reader.creditTotals()
-            for earlier in closedThrough.next.rawValue..<windows.open.rawValue {
-                let totals = try reader.creditTotals()
-                if totals != CreditTotals() { incoming[other].ahead[WindowID(earlier + 1)] = totals }
-            }
             for total in outgoing[other].totals.rows() + incoming[other].totals.rows() {
                 _ = try known(total.participant)
             }

@@ -12,7 +12,6 @@ extension ShardModel {
             try reader.end("a day")
             guard let day = UInt16(exactly: value) else { throw DecodeError("day \(value)") }
             if type == 4 { openDay(day) } else { closeDay(day) }
-        case 6: try applyRestart(body)
         default: throw DecodeError("a section of type \(type) in a clearing shard's log")
         }
     }

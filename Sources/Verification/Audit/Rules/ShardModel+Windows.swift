@@ -8,8 +8,10 @@ extension ShardModel {
                 "its windows go back: \(new.open) is open and \(new.settled) settled, after \(windows.open) and "
                     + "\(windows.settled)")
         }
-        // Only a window that all shards have closed can be settled.
-        if new.settled > max(windows.settled, closedThrough) {
+        // Only a window that all shards have closed can be settled. But this shard may have lost that.
+        if new.settled > max(windows.settled, closedThrough),
+            !directory.windows.mayHaveSettled(new.settled, before: epoch)
+        {
             problem("window \(new.settled) is settled, but this shard has closed only window \(closedThrough)")
         }
         if new.open > windows.open {
@@ -77,13 +79,25 @@ extension ShardModel {
     /// Adds the report of the next closed window.
     func keep(_ report: ReplayedReport) {
         closedThrough = report.window
-        for source in incoming.indices { incoming[source].ahead[closedThrough.next] = nil }
         reports.append(report)
         if reports.count > Limits.keptReports { reports.removeFirst() }
         for line in report.rows {
             closedBooks[BookKey(window: report.window, currency: line.currency), default: .init()].add(line.totals)
+            accounts[row(line.participant)].closedNet += line.totals.net
+            accounts[row(line.participant)].closedDues += Int128(line.due)
         }
-        directory.windows.close(report, by: shard)
+        directory.windows.close(report, cumulative: epoch > .zero ? cumulativeReport : nil, by: shard, in: epoch)
+    }
+
+    /// The net positions and dues of all closed windows together. The difference after a loss is made from it.
+    var cumulativeReport: ReplayedReport {
+        let lines = (0..<accounts.count).map { accounts[$0] }.filter { $0.closedNet != 0 || $0.closedDues != 0 }.map {
+            var totals = WindowTotals()
+            totals.add(net: $0.closedNet)
+            return ReplayedRow(
+                participant: ParticipantID($0.id), currency: $0.currency, totals: totals, due: $0.closedDues.magnitude)
+        }
+        return ReplayedReport(window: closedThrough, rows: lines.sorted { $0.participant < $1.participant }, key: key)
     }
 
     /// The positions of a settled window become money at the central bank.
@@ -113,8 +127,13 @@ extension ShardModel {
 
 extension WindowTotals {
     /// Adds only the money.
-    fileprivate mutating func add(_ other: WindowTotals) {
+    mutating func add(_ other: WindowTotals) {
         debits += other.debits
         credits += other.credits
+    }
+
+    /// Adds a gain to the credits, and a loss to the debits.
+    mutating func add(net: Int128) {
+        if net < 0 { debits += net.magnitude } else { credits += net.magnitude }
     }
 }

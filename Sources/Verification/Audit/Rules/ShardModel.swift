@@ -22,13 +22,16 @@ final class ShardModel {
         /// It is indirect, and the shard does not know its sponsor yet.
         var lacksSponsor = false
         var decidesHere = false
-        /// Whether its net debit cap was ever lowered, or credits were taken back from it or from somebody that it
-        /// sponsors.
+        /// Whether its net debit cap was ever lowered, a withdrawal was booked without cover, or credits were taken
+        /// back from it or from somebody that it sponsors.
         var wasLowered = false
         var netDebitCap: UInt64 = 0
         /// Deposits less withdrawals.
         var prefunded: Int128 = 0
         var settled: Int128 = 0
+        /// Σ credits − Σ debits, and the dues, of all closed windows since the beginning.
+        var closedNet: Int128 = 0
+        var closedDues: Int128 = 0
         /// Σ credits − Σ debits of all windows that are not settled.
         var net: Int128 = 0
         /// In the open window.
@@ -62,14 +65,14 @@ final class ShardModel {
         var unconfirmed: [Unconfirmed] = []
         /// As the last closed batch said.
         var completeThrough = WindowID.zero
-        /// Rows of windows that ended before the rows were in a batch, oldest window first. After a restart, the rows
+        /// Rows of windows that ended before the rows were in a batch, oldest window first. In a new epoch, the rows
         /// of each batch that is resent come before them.
         var waiting: [[CreditRow]] = []
         var isHalted = false
         var openLines = 0
         /// All batches so far have paid this.
         var totals = CreditTotals()
-        /// After a restart, the totals are sent up to this participant. `.max` = nobody waits for totals.
+        /// In a new epoch, the totals are sent up to this participant. `.max` = nobody waits for totals.
         var notifiedThrough = UInt32.max
     }
 
@@ -80,8 +83,6 @@ final class ShardModel {
         var isHalted = false
         /// All batches so far have credited this.
         var totals = CreditTotals()
-        /// The parts of it in each window after the first unclosed one. None of them is empty.
-        var ahead: [WindowID: CreditTotals] = [:]
         /// As in `Outgoing`.
         var notifiedThrough = UInt32.max
     }
@@ -113,6 +114,7 @@ final class ShardModel {
     var nextOrdinal: UInt64 = 0
     var runningHash: UInt64 = 0
     var horizon: UInt64 = 0
+    var epochStarts: [EpochStart] = []
     /// The last record that had a fact.
     var lastFact: (ordinal: UInt64, kind: FactBytes.Kind)?
 
@@ -160,7 +162,7 @@ final class ShardModel {
     var incoming: [Incoming]
 
     // What was found
-    /// The sums of all closed windows since `firstWindow`.
+    /// The sums of all closed windows since `firstWindow`. The window before it has the net sum of all earlier ones.
     var closedBooks: [BookKey: WindowTotals] = [:]
     /// The replay knows no sums of earlier windows.
     var firstWindow = WindowID(1)
@@ -208,6 +210,7 @@ final class ShardModel {
         let head = try EntryHead(payload)
         self.index = index
         self.term = term
+        if Term(term).epoch > epoch { begin(Term(term).epoch, with: head) }
         if head.ledgerTime <= ledgerTime { problem("ledger time \(head.ledgerTime) does not continue \(ledgerTime)") }
         if head.firstOrdinal != nextOrdinal {
             problem("its first ordinal is \(head.firstOrdinal), the records before it end at \(nextOrdinal)")

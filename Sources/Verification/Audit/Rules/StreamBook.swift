@@ -13,7 +13,7 @@ struct BookKey: Hashable, Comparable {
 /// It keeps only batches that are known from one end. So the memory depends on how far apart the replays of two shards
 /// are.
 ///
-/// A restart ends all errors of a stream. Earlier batches are not compared any more, because totals replace them.
+/// A new epoch ends all errors of a stream. Earlier batches are not compared any more, because totals replace them.
 final class StreamBook {
     /// A batch, computed from the source's payments.
     struct Closed {
@@ -39,8 +39,8 @@ final class StreamBook {
         var closedThrough: UInt64 = 0
         var appliedThrough: UInt64 = 0
         var confirmedThrough: UInt64 = 0
-        /// Batches up to these numbers were closed or applied before the replay of that shard started, or before a
-        /// restart. They cannot be compared.
+        /// Batches up to these numbers were closed or applied before the replay of that shard started, or in an
+        /// earlier epoch. They cannot be compared.
         var closedBefore: UInt64 = 0
         var appliedBefore: UInt64 = 0
         /// What is wrong now, according to each end.
@@ -50,9 +50,8 @@ final class StreamBook {
 
     private let shardCount: Int
     private var streams: [Stream]
-    /// Restarts have booked credits in other windows than their payments, up to this window. So the sums of these
-    /// windows are only right together. 0 = there was no restart.
-    private(set) var joinedThrough = WindowID.zero
+    /// The errors that an epoch has ended.
+    private(set) var endedFaults: [String] = []
 
     init(shardCount: Int) {
         self.shardCount = shardCount
@@ -91,10 +90,10 @@ final class StreamBook {
         streams[at].confirmedThrough = max(streams[at].confirmedThrough, number)
     }
 
-    /// The source begins a stream, because its replay starts or because of a restart. `batches` are those after
-    /// `confirmed`.
+    /// The source begins a stream, with its replay or with an epoch. `batches` are those after `confirmed`.
     func begin(from source: Int, to destination: Int, confirmed: UInt64, closed: UInt64, batches: [Closed]) {
         let at = slot(source, destination)
+        endedFaults += streams[at].sourceFaults
         streams[at].sourceFaults = []
         streams[at].closedBefore = confirmed
         streams[at].closedThrough = closed
@@ -103,9 +102,10 @@ final class StreamBook {
         streams[at].applied.removeAll { $0.cursor.number <= confirmed }
     }
 
-    /// The destination begins a stream, because its replay starts or because of a restart.
+    /// The destination begins a stream, with its replay or with an epoch.
     func begin(from source: Int, to destination: Int, applied: UInt64) {
         let at = slot(source, destination)
+        endedFaults += streams[at].destinationFaults
         streams[at].destinationFaults = []
         streams[at].appliedBefore = applied
         streams[at].appliedThrough = applied
@@ -119,8 +119,6 @@ final class StreamBook {
     }
 
     var faults: [String] { streams.flatMap { $0.sourceFaults + $0.destinationFaults } }
-
-    func join(through window: WindowID) { joinedThrough = max(joinedThrough, window) }
 
     private func compare(_ closed: Closed, _ applied: Applied, _ source: Int, _ destination: Int) {
         guard closed.cursor != applied.cursor else { return }
@@ -138,7 +136,7 @@ final class StreamBook {
 
     /// Streams whose source has logged a confirmation for batches that the destination's replay has not reached.
     var unapplied: [(source: Int, destination: Int)] {
-        // A restart counts as confirmed.
+        // The start of an epoch counts as confirmed.
         pairs { $0.confirmedThrough > $0.appliedThrough && !StreamCursor(number: $0.confirmedThrough).isStart }
     }
 

@@ -16,22 +16,45 @@ final class WindowBook {
         }
     }
 
-    private struct Window {
+    private struct Reports {
         /// The hash of each shard's report, in the order of the shards; `nil` = not closed there.
         var hashes: [UInt64?]
         /// Σ credits − Σ debits by currency.
         var net: [UInt16: Int128] = [:]
-        /// The same, only of the shards that have applied the window's settlement.
+
+        var areAll: Bool { !hashes.contains(nil) }
+        var rests: [(key: UInt16, value: Int128)] { net.filter { $0.value != 0 }.sorted { $0.key < $1.key } }
+
+        mutating func add(_ report: ReplayedReport, of shard: Int) {
+            hashes[shard - 1] = report.hash
+            for row in report.rows { net[row.currency, default: 0] += row.totals.net }
+        }
+    }
+
+    private struct Window {
+        var own: Reports
+        /// Of all windows up to this one. Only shards in an epoch after 0 add theirs.
+        var cumulative: Reports
+        /// The last epoch in which a shard may have closed it.
+        var closedIn = Epoch.zero
+        /// Σ credits − Σ debits by currency, only of the shards that have applied the window's settlement.
         var settledNet: [UInt16: Int128] = [:]
         var settledShards = 0
     }
 
     /// As the directory has decided.
     private(set) var state = WindowState.first
-    /// The digests of settled windows that are not compared yet.
-    private var digests: [WindowID: UInt64] = [:]
+    /// The epoch that the directory has begun, and that of its last settlement.
+    private var epoch = Epoch.zero
+    private var settledEpoch = Epoch.zero
+    /// No later window was settled before `epoch`.
+    private var settledBefore = WindowID.zero
+    /// The newest epoch of any log. The directory may have lost decisions of earlier ones.
+    private(set) var announced = Epoch.zero
+    /// The settlements that are not compared yet. `isDifference` is `nil` if a state does not tell.
+    private var digests: [WindowID: (digest: UInt64, epoch: Epoch, isDifference: Bool?)] = [:]
     private var windows: [WindowID: Window] = [:]
-    private(set) var uneven: [Uneven] = []
+    private var uneven: [Uneven] = []
     /// The newest windows that a shard has used, and the position of that entry.
     private var received = (state: WindowState.first, place: "")
     private let shardCount: Int
@@ -49,31 +72,51 @@ final class WindowBook {
     /// Applies the body of a `windowOperation` section.
     func apply(_ body: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(body)
-        let tag: UInt32 = try reader.take()
+        let (tag, named) = try (reader.take(UInt16.self), Epoch(reader.take()))
         let window = try reader.window()
         let value: UInt64 = try reader.take()
         try reader.end("a window order")
+        let isDifference = settledEpoch < epoch
         switch tag {
-        case 1 where value == 0:
-            let next = WindowState(open: window, settled: state.settled)
-            if window == state.open.next, next.isPossible { state = next }
+        case 1 where value == 0 && named == .zero:
+            let unsettled = state.open.rawValue - state.settled.rawValue
+            if window == state.open.next, unsettled < (isDifference ? 64 : 56) { state.open = window }
         case 2:
-            guard window == state.settled.next, window < state.open else { return }
-            state.settled = window
-            digests[window] = value
+            guard named == epoch, window > state.settled, window < state.open,
+                isDifference || window == state.settled.next
+            else { return }
+            (state.settled, settledEpoch) = (window, epoch)
+            digests[window] = (value, epoch, isDifference)
             compare(window)
         // Only the leader needs the schedule.
-        case 3 where window == .zero && value <= 86_400: break
+        case 3 where window == .zero && value <= 86_400 && named == .zero: break
         default: throw DecodeError("a window order with tag \(tag), window \(window) and value \(value)")
         }
+    }
+
+    /// The directory begins an epoch, with the newest windows that any shard has.
+    func begin(_ epoch: Epoch, _ known: WindowState) {
+        state.raise(to: known)
+        (self.epoch, settledBefore) = (epoch, state.settled)
+    }
+
+    func announce(_ epoch: Epoch) { announced = max(announced, epoch) }
+
+    /// Whether a window may have been settled in an earlier epoch than this one.
+    func mayHaveSettled(_ window: WindowID, before other: Epoch) -> Bool {
+        other > .zero && (other != epoch || window <= settledBefore)
     }
 
     /// Reads the windows in a state of the directory.
     func restore(_ reader: inout ByteReader) throws(DecodeError) {
         state = WindowState(open: try reader.window(), settled: try reader.window())
-        digests = [state.settled: try reader.take()]
-        _ = try reader.take(16, "a schedule")
+        let digest: UInt64 = try reader.take()
+        _ = try reader.take(4, "a schedule")
+        (epoch, settledEpoch, settledBefore) = try (Epoch(reader.take()), Epoch(reader.take()), state.settled)
+        _ = try reader.take(8, "the time of a cut-off")
         guard state.isPossible else { throw DecodeError("windows \(state.open) and \(state.settled)") }
+        // An epoch may have raised the settled window. Then its digest is lost.
+        if settledEpoch == epoch { digests = [state.settled: (digest, epoch, epoch == .zero ? false : nil)] }
     }
 
     // MARK: - The shards
@@ -86,44 +129,65 @@ final class WindowBook {
         }
     }
 
-    /// Says which shard uses windows that the directory has not decided; `nil` if none does.
+    /// Says which shard uses windows that the directory has not decided; `nil` if none does, or if the directory has
+    /// yet to recall them.
     var fault: String? {
-        guard received.state.open > state.open || received.state.settled > state.settled else { return nil }
+        guard announced <= epoch, received.state.open > state.open || received.state.settled > state.settled else {
+            return nil
+        }
         return
             "\(received.place): window \(received.state.open) is open and window \(received.state.settled) settled, "
             + "but the directory has only decided \(state.open) and \(state.settled)"
     }
 
     private func change(_ id: WindowID, _ change: (inout Window) -> Void) -> Window {
-        var window = windows[id] ?? Window(hashes: Array(repeating: nil, count: shardCount))
+        let empty = Reports(hashes: Array(repeating: nil, count: shardCount))
+        var window = windows[id] ?? Window(own: empty, cumulative: empty)
         change(&window)
         windows[id] = window
         return window
     }
 
     /// A shard has closed a window.
-    func close(_ report: ReplayedReport, by shard: Int) {
+    func close(_ report: ReplayedReport, cumulative: ReplayedReport?, by shard: Int, in epoch: Epoch) {
         let window = change(report.window) {
-            $0.hashes[shard - 1] = report.hash
-            for row in report.rows { $0.net[row.currency, default: 0] += row.totals.net }
+            $0.own.add(report, of: shard)
+            if let cumulative { $0.cumulative.add(cumulative, of: shard) }
+            $0.closedIn = max($0.closedIn, epoch)
         }
-        guard !window.hashes.contains(nil) else { return }
-        for currency in window.net.keys.sorted() {
-            guard let net = window.net[currency], net != 0 else { continue }
-            uneven.append(Uneven(key: BookKey(window: report.window, currency: currency), net: net))
-        }
+        guard window.own.areAll else { return }
+        uneven += window.own.rests.map { Uneven(key: BookKey(window: report.window, currency: $0.key), net: $0.value) }
         compare(report.window)
+    }
+
+    /// The uneven windows that no epoch explains.
+    func faults(of models: [ShardModel]) -> [String] {
+        let joined = uneven.isEmpty ? [] : models.joinedWindows
+        return uneven.filter { one in !joined.contains { $0.contains(one.key.window) } }.map(\.fault)
     }
 
     /// Compares what all shards have reported with what was settled, as soon as both are known.
     private func compare(_ id: WindowID) {
-        guard let settled = digests[id], let hashes = windows[id]?.hashes, !hashes.contains(nil) else { return }
+        guard let settled = digests[id], let window = windows[id], window.own.areAll else { return }
         digests[id] = nil
-        let digest = hashes.compactMap { $0?.littleEndian }.withUnsafeBytes { key.hash($0) }
-        guard digest != settled else { return }
+        // A shard has lost the report that was settled. The difference of its epoch has the new one.
+        guard window.closedIn <= settled.epoch else { return }
+        func digest(of reports: Reports) -> UInt64 {
+            reports.hashes.compactMap { $0?.littleEndian }.withUnsafeBytes { key.hash($0) }
+        }
+        let isDifference = settled.isDifference ?? (digest(of: window.cumulative) == settled.digest)
+        let reports = isDifference ? window.cumulative : window.own
+        let name = isDifference ? "the difference of epoch \(settled.epoch) through window \(id)" : "window \(id)"
+        guard reports.areAll else {
+            return findings.problem("\(name) was settled, but a shard had closed that window before the epoch")
+        }
+        for (currency, net) in reports.rests where isDifference {
+            findings.problem("\(name) was settled, and its net positions sum to \(Money(net, currency: currency))")
+        }
+        guard digest(of: reports) != settled.digest else { return }
         findings.problem(
-            "window \(id) was settled with digest \(settled), but the reports of all shards have digest \(digest): the "
-                + "central bank has booked other positions")
+            "\(name) was settled with digest \(settled.digest), but the reports of all shards have digest "
+                + "\(digest(of: reports)): the central bank has booked other positions")
     }
 
     /// A shard has added the positions of a settled window to the money of its participants.

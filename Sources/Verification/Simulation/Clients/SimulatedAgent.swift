@@ -14,6 +14,8 @@ struct SimulatedAgent {
         var agent: SettlementAgent
         /// The token of the request for the agent's step; `nil` = none is under way.
         var step: UInt64?
+        /// The records of the step `submit` that are under way, by their tokens.
+        var resent: [UInt64: TransactionID] = [:]
         var pending: [UInt64: PaymentRequest] = [:]
         /// The transfers as they were when the program sent them.
         var transfers: [TransactionID: CentralBank.Transfer] = [:]
@@ -65,6 +67,9 @@ struct SimulatedAgent {
         depositors.beginLiveness(&bank)
     }
 
+    /// A recovery records its epoch at the central bank.
+    mutating func record(_ epoch: Epoch) { bank.record(epoch) }
+
     /// Whether the program ends now. It then starts again, and knows nothing.
     fileprivate mutating func ends(_ now: UInt64) -> Bool {
         defer { hasDoneStep = false }
@@ -91,6 +96,12 @@ struct SimulatedAgent {
             memory.inquiries[nextToken] = transfer
             return intent(.position(transfer.record.id.debtor), now)
         }
+        if case .submit(let records) = step(now),
+            let record = records.first(where: { !memory.resent.values.contains($0.id) })
+        {
+            memory.resent[nextToken] = record.id
+            return intent(.submit(record), now)
+        }
         if let kind = step(now)?.request {
             memory.step = nextToken
             return intent(kind, now)
@@ -114,6 +125,8 @@ struct SimulatedAgent {
     /// The request with this token has ended. `nil` if an earlier run of the program has sent it.
     mutating func ended(_ token: UInt64) -> PaymentRequest? {
         guard let intent = memory.pending.removeValue(forKey: token) else { return nil }
+        // Hundreds of records are one step.
+        if memory.resent[token] != nil { return intent }
         hasDoneStep = true
         // The agent repeats a default only after a look at the windows.
         if case .change = intent.kind { return intent }
@@ -129,12 +142,16 @@ struct SimulatedAgent {
         case nil:
             memory.agent.receivedNothing()
             stepsAt = now + 100_000
+        case .unconfirmed(let difference): memory.agent.confirmed = difference.digestText
         case .idle, .waiting: stepsAt = now + (isPrompt ? 50_000 : random.below(1_000_000))
         case .advanced, .defaulted, .settled: break
         }
     }
 
-    mutating func learned(_ result: RecordResult, of record: Instruction, at now: UInt64, on day: BusinessDay) {
+    mutating func learned(
+        _ result: RecordResult, of record: Instruction, token: UInt64, at now: UInt64, on day: BusinessDay
+    ) {
+        if let id = memory.resent.removeValue(forKey: token) { return memory.agent.received(result, of: id) }
         guard let transfer = memory.transfers[record.id],
             let progress = try? bank.received(result, of: transfer, today: day)
         else { preconditionFailure("the books keep every transfer") }
@@ -156,9 +173,7 @@ struct SimulatedAgent {
         guard let transfer = memory.inquiries.removeValue(forKey: token), bank.openTransfers.contains(transfer)
         else { return }
         guard let position else { return memory.expired.append(transfer) }
-        let done = bank.transfers.filter { $0.participant == transfer.participant && $0.state == .done }
-        let amounts = done.map { $0.isWithdrawal ? -Int128($0.amount) : Int128($0.amount) }
-        if position.prefunded == amounts.reduce(0, +) {
+        if position.prefunded == bank.prefunded[position.participant, default: 0] {
             _ = try? bank.move(transfer, to: day)
         } else {
             try? bank.end(transfer.number, isAccepted: true)
@@ -174,7 +189,7 @@ extension SettlementAgent.Step {
         case .report(let request): .report(request)
         case .change(let changes): .change(changes)
         case .position(let participant): .position(participant)
-        case .book: nil
+        case .book, .visit, .submit: nil
         }
     }
 }
@@ -186,11 +201,22 @@ extension SimulatedClient {
             world.trace.add(.notice, at: world.now, node: 0, 0, "the settlement agent's program ends")
             return restart(in: world)
         }
-        guard case .book(let settlement) = agent!.step(world.now) else { return }
+        let due = agent!.step(world.now)
+        if case .visit = due {
+            var copy = agent!.memory.agent
+            step(in: world) {
+                defer { agent!.memory.agent = copy }
+                return try copy.visit(&agent!.bank, as: world.parameters.agent, on: world.day, at: world.wallNow)
+            }
+        }
+        guard case .book(let settlement) = due else { return }
         step(in: world) {
             // The request may be lost on its way, and so may the reply.
             if agent!.random.oneIn(10) { return agent!.memory.agent.received(nil) }
-            world.checker.settles(settlement.window, digest: settlement.digest)
+            if settlement.epoch >= agent!.bank.epoch {
+                world.checker.settles(
+                    settlement.window, digest: settlement.digest, isDifference: settlement.isCumulative)
+            }
             world.trace.add(
                 .notice, at: world.now, node: 0, 0, "the central bank is asked to settle window \(settlement.window)")
             let booking = try agent!.bank.settle(settlement, at: world.wallNow)
@@ -220,7 +246,7 @@ extension SimulatedClient {
             advance(reply) { try $0.received($1) }
         case .report(let request):
             let reply = read(ReportReply.self)
-            if let reply { world.checker.observed(reply, to: request) }
+            if let reply, request.window > .zero, !request.isCumulative { world.checker.observed(reply, to: request) }
             advance(reply) { try $0.received($1) }
         case .change:
             let reply = read(DirectoryChangeReply.self)
@@ -237,6 +263,9 @@ extension SimulatedClient {
         do {
             let progress = try work()
             agent!.stepEnded(progress, at: world.now)
+        } catch CentralBank.Refusal.oldEpoch {
+            // A recovery is under way.
+            agent!.stepEnded(nil, at: world.now)
         } catch {
             world.fail("NoWindowRefused", "neither the agent nor the central bank refuses a window", "\(error)")
         }

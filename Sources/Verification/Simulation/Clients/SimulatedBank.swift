@@ -31,32 +31,25 @@ struct SimulatedBank {
     private var planned: [(answer: Instruction, at: UInt64)] = []
     private var pending: [UInt64: SimulatedWorkload.PaymentRequest] = [:]
     private var nextToken: UInt64 = 1
-    /// A cursor before the oldest authorisation request that is pending.
-    private var cursor: FeedCursor
     /// True in the liveness phase: it responds at once.
     var isPrompt = false
 
-    init(_ topology: ClusterTopology, seed: UInt64) {
+    init(seed: UInt64) {
         var random = SeededRandom(seed: seed ^ 0xBA2C)
         behaviours = [.prompt] + Behaviour.allCases.filter { _ in random.oneIn(2) }
         self.random = random
-        cursor = FeedCursor(topology, from: .zero)
     }
 
-    /// Its program has ended, and starts again. Returns the cursor with which it subscribes.
-    mutating func restart() -> FeedCursor {
-        planned = []
-        pending = [:]
-        return cursor
-    }
+    /// Its program has ended, and starts again.
+    mutating func restart() { (planned, pending) = ([], [:]) }
+
+    /// Whether it has responded to every request.
+    var isIdle: Bool { planned.isEmpty && pending.isEmpty }
 
     // MARK: Requests
 
-    /// - Parameters:
-    ///   - cursor: the position where this part begins.
-    ///   - authority: whose authorisation requests it handles. It also sees reservations with other authorisers.
-    mutating func received(_ part: FeedPart, from cursor: FeedCursor, as authority: Authority, at now: UInt64) {
-        if planned.isEmpty, pending.isEmpty { self.cursor = cursor }
+    /// - Parameter authority: whose authorisation requests it handles. It also sees reservations of other authorisers.
+    mutating func received(_ part: FeedPart, as authority: Authority, at now: UInt64) {
         for line in part.lines where line.decision.outcome == .reserved {
             if line.payment.authoriser.map(authority.mayInstruct) == true { asked(line.payment, now) }
         }

@@ -97,7 +97,7 @@ extension SimulatedClient {
         if bank != nil {
             bank!.learned(completion.result, of: instruction, at: world.now)
         } else if agent != nil {
-            agent!.learned(completion.result, of: instruction, at: world.now, on: world.day)
+            agent!.learned(completion.result, of: instruction, token: intent.token, at: world.now, on: world.day)
         } else if hostile == nil, !workload.resumeScan(intent.token, { $0.submitted(completion.result) }) {
             workload.learned(completion.result, of: instruction, at: world.now)
         }

@@ -22,6 +22,8 @@ final class SimulatedClient {
     private(set) var wires: [Int?]
     private var attempts: [Int]
     private var isIterationScheduled = false
+    /// The oldest epoch of a node whose bytes have arrived since the last iteration.
+    private var replyEpoch = Epoch.last
     private let monotonicBase: UInt64
     var workload: SimulatedWorkload
     /// For each position read, by token: the newest entry of the shard that any client knew when the read was sent.
@@ -34,7 +36,7 @@ final class SimulatedClient {
         if role == .subscriber || role == .bank {
             listener = SimulatedListener(role, parameters, world.topology, seed: seed)
         }
-        if role == .bank { bank = SimulatedBank(world.topology, seed: seed) }
+        if role == .bank { bank = SimulatedBank(seed: seed) }
         if role == .agent { agent = SimulatedAgent(parameters, cluster: world.topology.cluster, seed: seed) }
         if role == .hostile { hostile = HostileParticipant(seed: seed) }
         authority =
@@ -85,6 +87,7 @@ final class SimulatedClient {
 
     func iteration(in world: World) {
         isIterationScheduled = false
+        (world.checker.replyEpoch, replyEpoch) = (replyEpoch, .last)
         while !out.isEmpty {
             var taken = ClientOutput()
             swap(&taken, &out)
@@ -133,6 +136,8 @@ final class SimulatedClient {
             // If all machines have slept for days meanwhile, the client's hello came days too late. A node looks for
             // that once a second, and a slow link delays its refusal by up to three more.
             if let sleptAt = world.sleptAt, world.now - sleptAt < 5_000_000 { return }
+            // The client has refused the node, which has missed a recovery.
+            if refusal.code == .unavailable, world.map.epoch > .zero { return }
             world.fail("ClientIsWelcome", "no node refuses a correct client", refusal.message)
         }
     }
@@ -164,7 +169,8 @@ final class SimulatedClient {
         scheduleIteration(in: world)
     }
 
-    func received(_ bytes: UnsafeRawBufferPointer, on connection: UInt32, in world: World) {
+    func received(_ bytes: UnsafeRawBufferPointer, on connection: UInt32, from epoch: Epoch, in world: World) {
+        replyEpoch = min(replyEpoch, epoch)
         core.received(bytes, on: Client.ConnectionID(connection), now: monotonic(world), &out)
         scheduleIteration(in: world)
     }

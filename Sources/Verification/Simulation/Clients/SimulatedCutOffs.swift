@@ -81,6 +81,7 @@ extension World {
     var unsettled: [String] {
         guard let agent else { return [] }
         guard let last = cutOffs.lastWindow else { return ["the last window is not cut off"] }
+        if agent.bank.awaitsDifference { return ["the difference is not booked\(agent.obstacle)"] }
         if agent.settled >= last { return openOrders }
         return openOrders + ["window \(agent.settled.next) of \(last) is not settled\(agent.obstacle)"]
     }
@@ -94,7 +95,8 @@ extension World {
 
     /// Compares the accounts at the central bank with the ledger.
     func checkMoney() {
-        guard let agent else { return }
+        // After a loss, the books agree again when the difference is booked.
+        guard let agent, !agent.bank.awaitsDifference else { return }
         let (bank, open) = (agent.bank, agent.bank.openTransfers)
         for owner in agent.depositors.owners {
             // The central bank has a deposit before the ledger, and pays a withdrawal after it.

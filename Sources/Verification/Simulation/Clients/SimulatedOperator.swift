@@ -165,7 +165,7 @@ extension World {
     func order(_ request: some Request) -> UInt64 {
         let token = simulatedOperator.nextToken
         simulatedOperator.nextToken += 1
-        clients[parameters.clients].call(request, token: token, timeout: 2_000_000, in: self)
+        office.call(request, token: token, timeout: 2_000_000, in: self)
         return token
     }
 
@@ -194,33 +194,12 @@ extension World {
         if simulatedOperator.isRestoring, simulatedOperator.changes.isEmpty, simulatedOperator.random.oneIn(5) {
             simulatedOperator.changes.append(.participant(simulatedOperator.anyone()))
         }
-        if simulatedOperator.isChanging, parameters.restartsCredits, simulatedOperator.random.oneIn(10) || windowWaits {
-            orderRestartOfCredits()
-        }
         continueEdits()
+        continueRecovery()
         // The operator knows the true date. So this helps after an outage of days, and not if the clocks are wrong.
         for shard in machines.flatMap({ $0.engine?.shardsAwaitingDate ?? [] }) {
             order(OperateRequest(.confirmDate(shard: shard, today: day)))
         }
-    }
-
-    /// Whether a leader has not closed a window that has ended. A restart of credits then meets several windows.
-    private var windowWaits: Bool {
-        machines.compactMap(\.engine).contains { engine in
-            (0..<engine.inspectedGroups).map(engine.inspectGroup).contains {
-                $0.raft.role == .leader && !$0.shard.isDirectory
-                    && engine.closedThrough(in: $0.shard).next < engine.windows.open
-            }
-        }
-    }
-
-    private func orderRestartOfCredits() {
-        let shards = UInt64(parameters.shards)
-        let place = simulatedOperator.random.below(shards)
-        let other = (place + 1 + simulatedOperator.random.below(shards - 1)) % shards
-        let (source, destination) = (ShardID(UInt16(place + 1)), ShardID(UInt16(other + 1)))
-        checker.restartsCredits()
-        order(OperateRequest(.restartCredits(source: source, destination: destination)))
     }
 
     func operatorCallEnded(_ call: CallCompletion) {

@@ -8,9 +8,22 @@ struct SimulatedListener {
     let participant: ParticipantID
     let filter: FeedFilter
     let authority: Authority
-    var cursor: FeedCursor
-    /// The cursors that its program has saved, each before an exit.
-    private var written: [FeedCursor]
+    /// What its program has booked. It saves all of this together.
+    struct Books {
+        var cursor: FeedCursor
+        /// For each shard, the position of the newest line in `received`.
+        fileprivate var newest: [Int?]
+        /// Whether a frame has said that lines may be missing.
+        fileprivate var hasGaps = false
+    }
+
+    fileprivate var books: Books
+    /// The books that its program has saved, each before an exit.
+    private var written: [Books]
+    /// For a bank: the books before its oldest pending request.
+    fileprivate var beforePending: Books?
+    /// Every line ever received, with the position of the line that was booked before it.
+    private var received: [(line: FeedLine, previous: Int?)] = []
     fileprivate var random: SeededRandom
 
     init(
@@ -27,19 +40,43 @@ struct SimulatedListener {
             filter = random.oneIn(3) ? .all : .results
             authority = random.oneIn(3) ? Authority(roles: [.regulator("office")]) : parameters.everybody
         }
-        cursor = FeedCursor(topology, from: .zero)
-        written = [cursor]
+        books = Books(cursor: FeedCursor(topology, from: .zero), newest: topology.placements.map { _ in nil })
+        written = [books]
+        if role == .bank { beforePending = books }
     }
+
+    var cursor: FeedCursor { books.cursor }
 
     /// For the checker.
     var interest: FeedInterest {
         FeedInterest(filter: filter, participants: participant == .none ? authority.participants : [participant])
     }
 
-    /// Its program has ended, and starts again: at `place`, or with a cursor that it had saved.
-    fileprivate mutating func goBack(to place: FeedCursor?) {
-        written.append(cursor)
-        cursor = place ?? random.pick(written)
+    /// Its program has ended, and starts again with books that it had saved.
+    fileprivate mutating func goBack() {
+        written.append(books)
+        books = beforePending ?? random.pick(written)
+    }
+
+    /// Takes back what is lost, and books what is new.
+    fileprivate mutating func book(_ part: FeedPart) {
+        let shard = part.shard.position
+        while let last = books.newest[shard], let time = part.lostAfter, received[last].line.decision.ledgerTime > time
+        {
+            books.newest[shard] = received[last].previous
+            RareEvent.notificationsTakenBack.happened()
+        }
+        for line in part.lines {
+            received.append((line, books.newest[shard]))
+            books.newest[shard] = received.count - 1
+        }
+        books.hasGaps = books.hasGaps || part.isExpired
+        books.cursor.pass(part)
+    }
+
+    fileprivate func lines(of shard: ShardID) -> [FeedLine] {
+        guard let newest = books.newest[shard.position] else { return [] }
+        return sequence(first: newest) { received[$0].previous }.map { received[$0].line }.reversed()
     }
 }
 
@@ -77,21 +114,28 @@ extension SimulatedClient {
         }
         guard listener!.random.oneIn(1_500) else { return }
         restart(in: world)
-        listener!.goBack(to: bank?.restart())
+        bank?.restart()
+        listener!.goBack()
         subscribe(in: world)
     }
 
     func received(_ feedEvent: FeedEvent, in world: World) {
-        guard let listener else { return }
         switch feedEvent {
         case .refused(let refusal):
             world.fail("SubscriberIsWelcome", "no node refuses a correct subscriber for good", refusal.message)
         case .received(let part):
-            world.checker.observed(
-                part.lines, of: part.shard, to: listener.interest, from: listener.cursor[part.shard], next: part.next,
-                isExpired: part.isExpired)
-            bank?.received(part, from: listener.cursor, as: authority, at: world.now)
-            self.listener!.cursor.pass(part)
+            let (shard, before, interest) = (part.shard, listener!.books, listener!.interest)
+            if bank?.isIdle == true { listener!.beforePending = before }
+            bank?.received(part, as: authority, at: world.now)
+            listener!.book(part)
+            if part.epoch == before.cursor.epoch(of: shard), part.lostAfter == nil {
+                world.checker.observed(
+                    part.lines, of: shard, to: interest, from: before.cursor[shard], next: part.next,
+                    isExpired: part.isExpired)
+            } else {
+                world.checker.resumed(
+                    after: part, with: listener!.lines(of: shard), interest, hasGaps: listener!.books.hasGaps)
+            }
         }
     }
 
@@ -101,7 +145,7 @@ extension SimulatedClient {
         return world.topology.placements.filter { !$0.shard.isDirectory }.compactMap { placement in
             let shard = placement.shard
             let (received, end) = (listener.cursor[shard], world.checker.replay.nextOrdinal(of: shard))
-            return received < end
+            return received < end || listener.cursor.epoch(of: shard) < world.map.epoch
                 ? "client \(number) has received \(received) of \(end) payments in shard \(shard)" : nil
         }
     }

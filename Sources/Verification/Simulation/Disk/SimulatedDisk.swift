@@ -63,6 +63,13 @@ final class SimulatedDisk: DiskView {
         files[name] = file
     }
 
+    /// A copy of all files, as a process would read them now.
+    func image() -> SimulatedDisk {
+        let image = SimulatedDisk()
+        for name in names { image.put(Array(files[name]!.contents), as: name) }
+        return image
+    }
+
     func eraseRuns() { for case .run(let name) in names { files[.run(name)] = nil } }
 
     // MARK: Operations

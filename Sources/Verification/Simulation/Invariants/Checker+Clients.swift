@@ -12,15 +12,15 @@ extension Checker {
 
     /// A client has learned that its instruction is refused: it was not decided, and never will be.
     package func refused(_ instruction: Instruction) {
-        guard violation == nil else { return }
         let shard = topology.slots.route(instruction.id)
+        guard violation == nil, !isOutdated(shard) else { return }
         report(RefusedForGood.self, refusedForGood.refused(instruction.id, shard, replay))
     }
 
     /// A client has learned that the records of the id's day are deleted.
     package func expired(_ instruction: Instruction) {
-        guard violation == nil else { return }
         let shard = topology.slots.route(instruction.id)
+        guard violation == nil, !isOutdated(shard) else { return }
         report(AcknowledgedOutcomes.self, acknowledgedOutcomes.expired(instruction.id, shard, replay))
     }
 
@@ -28,8 +28,8 @@ extension Checker {
     ///
     /// - Parameter client: its certificate; `nil` = it may see everything.
     package func decided(_ instruction: Instruction, _ decision: Decision, for client: Authority? = nil) {
-        guard violation == nil else { return }
         let shard = topology.slots.route(instruction.id)
+        guard violation == nil, !isOutdated(shard) else { return }
         if let client {
             report(OnlyPartiesLearn.self, onlyPartiesLearn.answered(instruction, decision, to: client, replay))
             // A third party learns what the log would say of an unknown id.
@@ -48,8 +48,8 @@ extension Checker {
 
     /// A query was answered. `decision` is `nil` if the id is unknown.
     package func queried(_ id: TransactionID, _ decision: Decision?, sentAt: MonotonicTime) {
-        guard violation == nil else { return }
         let shard = topology.slots.route(id)
+        guard violation == nil, !isOutdated(shard) else { return }
         guard let decision, decision.status != .notFound else {
             return report(RealTimeOrder.self, realTimeOrder.found(nil, of: id, shard, sentAt: sentAt))
         }
@@ -65,7 +65,7 @@ extension Checker {
 
     /// A fetch was answered. For a party it is a query too.
     package func fetched(_ id: TransactionID, _ reply: FetchReply, by client: Authority, sentAt: MonotonicTime) {
-        guard violation == nil else { return }
+        guard violation == nil, !isOutdated(topology.slots.route(id)) else { return }
         report(OnlyPartiesLearn.self, onlyPartiesLearn.fetched(id, reply, by: client, replay))
         let isStranger = OnlyPartiesLearn.isStranger(client, to: id, topology.slots.route(id), replay)
         if reply.decision.status != .notFound || !isStranger { queried(id, reply.decision, sentAt: sentAt) }
@@ -78,7 +78,7 @@ extension Checker {
         _ lines: [FeedLine], of shard: ShardID, to listener: FeedInterest, from: Ordinal, next: Ordinal,
         isExpired: Bool
     ) {
-        guard violation == nil else { return }
+        guard violation == nil, !isOutdated(shard) else { return }
         report(
             NotifiedPayments.self,
             notifiedPayments.observed(
@@ -92,8 +92,8 @@ extension Checker {
     ///
     /// - Parameter after: the value of `observed(of:)` for the participant's home shard when the request was sent.
     package func positionRead(_ participant: ParticipantID, _ reply: PositionReply, after: LogIndex) {
-        guard violation == nil else { return }
         let shard = topology.slots.home(of: participant)
+        guard violation == nil, !isOutdated(shard) else { return }
         guard reply.shard == shard, reply.participant == participant else {
             return report(
                 AcknowledgedOutcomes.self,

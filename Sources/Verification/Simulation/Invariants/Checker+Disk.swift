@@ -49,7 +49,9 @@ extension Checker {
 
     package func renamed(_ node: NodeID, to: FileName) {
         if case .checkpoint(let shard, let index) = to { track(node)?.namedCheckpoints.append((shard, index)) }
-        if case .run(let name) = to, let track = track(node), let bytes = track.files.disk.contents(to) {
+        if case .run(let name) = to, let track = track(node), !isAstray(track, in: name.shard),
+            let bytes = track.files.disk.contents(to)
+        {
             if !equalRuns.isKnown(name) {
                 report(LedgerModel.self, ledgerModel.wrote(to, bytes, by: track.replica, replay))
             }

@@ -28,7 +28,13 @@ extension Checker {
             }
             let before = track.last[now.shard.position]
             if let before, before == now { continue }
-            look(GroupIteration(track: track, engine: engine, now: now, before: before))
+            let iteration = GroupIteration(track: track, engine: engine, now: now, before: before)
+            followLoss(iteration)
+            guard !isAstray(now, engine) else {
+                track.forgetGroup(now.shard.position)
+                continue
+            }
+            look(iteration)
             track.last[now.shard.position] = now
             if violation != nil { return }
         }
@@ -78,6 +84,10 @@ extension Checker {
         report(ElectionSafety.self, electionSafety.elected(iteration))
         report(
             ElectedByQuorum.self, electedByQuorum.elected(iteration, ballot: { self.ballot(of: $0, for: iteration) }))
+        // The first leader of a lost shard may lack entries. `OneHistory` says which ones.
+        guard iteration.engine.map.lostIn(iteration.shard) <= oneHistory.lostIn[iteration.shard.position] else {
+            return
+        }
         let reference = references[iteration.shard.position]
         report(LeaderCompleteness.self, leaderCompleteness.elected(iteration, reference: reference))
     }
@@ -114,7 +124,9 @@ extension Checker {
             if entry.kind == EntryKind.data.rawValue {
                 let ordinal = shard.isDirectory ? .zero : replay.nextOrdinal(of: shard)
                 replay.apply(entry.payload, shard: shard, index: next, term: term)
-                report(LedgerModel.self, replay.problem)
+                commits.append((shard, next))
+                if term.epoch > begun[shard.position] { begin(term.epoch, in: shard) }
+                if agreesOnLosses { report(LedgerModel.self, replay.problem) }
                 if !shard.isDirectory { checkRecords(of: shard, from: ordinal) }
                 if !shard.isDirectory { checkTime(of: entry.payload, shard, term) }
             }
@@ -170,13 +182,15 @@ extension Checker {
             let before = iteration.track.streams[shard.position][other.position]
             guard now != before else { return }
             iteration.track.streams[shard.position][other.position] = now
-            if now.applied != before.applied {
+            // Batches of an epoch before a loss may be known at one end only.
+            let lostIn = max(oneHistory.lostIn[shard.position], oneHistory.lostIn[other.position])
+            if now.applied != before.applied, now.applied.number.epoch >= lostIn {
                 let model = replay.stream(from: other, to: shard)
                 report(
                     CreditStreamOrder.self,
                     creditStreamOrder.incoming(iteration, from: other, before: before, now: now.applied, model: model))
             }
-            if now.closed != before.closed || now.confirmed != before.confirmed {
+            if now.closed != before.closed || now.confirmed != before.confirmed, now.closed.epoch >= lostIn {
                 let model = replay.stream(from: shard, to: other)
                 report(
                     CreditStreamOrder.self,

@@ -4,19 +4,23 @@ import ClearingModel
 extension Checker {
     /// The model has applied a committed entry.
     ///
-    /// - Parameter first: the ordinal of the entry's first record.
-    func checkRecords(of shard: ShardID, from first: Ordinal) {
+    /// - Parameters:
+    ///   - first: the ordinal of the entry's first record.
+    ///   - isAgain: whether the model is built again after a loss. The directory may lack what the shard knew then.
+    func checkRecords(of shard: ShardID, from first: Ordinal, isAgain: Bool = false) {
         let (window, end) = (replay.windows(of: shard).open, replay.nextOrdinal(of: shard))
-        let blockChanges = replay.blockChanges(knownTo: shard)
+        let blockChanges = isAgain ? nil : replay.blockChanges(knownTo: shard)
         var ordinal = first
         while ordinal < end, violation == nil {
             if let (record, decision) = replay.decided(ordinal, in: shard) {
                 if decision.outcome == .accepted {
                     report(RightsAtAcceptance.self, rightsAtAcceptance.accepted(record, shard, replay))
-                    let closed = reports.closedThrough
+                    let closed = isAgain ? .zero : reports.closedThrough
                     report(ClosedWindows.self, closedWindows.accepted(record, in: window, closed: closed))
                 }
-                report(BlocksHold.self, blocksHold.decided(record, decision.outcome, changes: blockChanges))
+                if !isAgain {
+                    report(BlocksHold.self, blocksHold.decided(record, decision.outcome, changes: blockChanges))
+                }
                 checkProduct(of: record, decision.outcome)
             }
             ordinal = ordinal.next

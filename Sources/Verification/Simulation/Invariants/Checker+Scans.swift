@@ -30,7 +30,7 @@ extension Checker {
 
     /// Checks the money of all shards and the memory of every node that runs. Returns these nodes.
     private func checkRunningNodes() -> [NodeTrack] {
-        report(CreditConservation.self, creditConservation.balance(replay))
+        if agreesOnLosses { report(CreditConservation.self, creditConservation.balance(replay)) }
         let running = tracks.compactMap { $0?.engine == nil ? nil : $0 }
         for track in running {
             report(BoundedMemory.self, boundedMemory.holds(track.replica, track.engine!.inspectResources()))
@@ -66,7 +66,9 @@ extension Checker {
     /// Compares whole states of one shard. A replica that has applied every committed entry is compared with the model.
     /// Replicas are compared with each other at the newest applied index, now or when they reach it.
     private func compareStates(of shard: ShardID, _ running: [NodeTrack]) {
-        let held = running.compactMap { track in track.engine?.applied(in: shard).map { (track: track, applied: $0) } }
+        let held = running.filter { !isAstray($0, in: shard) }.compactMap { track in
+            track.engine?.applied(in: shard).map { (track: track, applied: $0) }
+        }
         guard let newest = held.map(\.applied).max(), newest > .zero else { return }
         var isCompared = false
         for (track, applied) in held where applied == newest {
@@ -100,7 +102,9 @@ extension Checker {
             report(
                 LogMatching.self,
                 logMatching.found(entry, shard, index, on: track.replica, known: known, wasHarmed: track.wasDamaged))
-            if index <= hints[shard.position], !entry.isDamaged {
+            // Disks that were given up may commit more of a history that is lost.
+            let isLeft = track.wasDamaged && entry.term.epoch < oneHistory.lostIn[shard.position]
+            if index <= hints[shard.position], !entry.isDamaged, !isLeft {
                 report(
                     CommittedNeverChanges.self,
                     committedNeverChanges.found(
@@ -122,7 +126,7 @@ extension Checker {
         var isKnown = false
         for track in running {
             guard let engine = track.engine, let group = track.last[known.shard.position], group.applied >= known.index,
-                engine.applied(in: known.shard) ?? .zero >= known.index
+                engine.applied(in: known.shard) ?? .zero >= known.index, !isAstray(track, in: known.shard)
             else { continue }
             isKnown = true
             // If ids share fingerprints, the index may have found another id.

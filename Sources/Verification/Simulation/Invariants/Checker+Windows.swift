@@ -35,13 +35,21 @@ extension Checker {
             report(PrefundedOnly.self, prefundedOnly.closed(window, row))
         }
         guard reports.closedThrough > before else { return }
-        let rows = reports.rows(of: window)
+        guard map.epoch > .zero, window <= joinedThrough || !agreesOnLosses else {
+            let rows = reports.rows(of: window)
+            report(NetPositions.self, netPositions.closed(window, rows))
+            return report(ClosedWindows.self, closedWindows.closed(window, rows))
+        }
+        guard window == joinedThrough, agreesOnLosses else { return }
+        let rows = (1...window.rawValue).flatMap { reports.rows(of: WindowID($0)) }
         report(NetPositions.self, netPositions.closed(window, rows))
-        report(ClosedWindows.self, closedWindows.closed(window, rows))
     }
 
-    /// An operator restarts a credit stream.
-    package func restartsCredits() { closedWindows.hasRestarts = true }
+    /// The model has applied a shard's first data entry of an epoch.
+    func begin(_ epoch: Epoch, in shard: ShardID) {
+        begun[shard.position] = epoch
+        if !shard.isDirectory { joinedThrough = max(joinedThrough, replay.windows(of: shard).open) }
+    }
 
     /// Whether the participant's net debit cap was 0 all the time.
     func mayOweNothing(_ participant: ParticipantID, in shard: ShardID) -> Bool {
@@ -56,7 +64,7 @@ extension Checker {
     }
 
     package func observed(_ reply: ReportReply, to request: ReportRequest) {
-        guard violation == nil else { return }
+        guard violation == nil, !isOutdated(request.shard) else { return }
         let known = reports.find(request.window, of: request.shard)
         report(EqualReports.self, equalReports.observed(reply, to: request, known: known))
     }
@@ -64,9 +72,9 @@ extension Checker {
     // MARK: The central bank
 
     /// The settlement agent submits a window to the central bank, perhaps again.
-    package func settles(_ window: WindowID, digest: UInt64) {
+    package func settles(_ window: WindowID, digest: UInt64, isDifference: Bool = false) {
         guard violation == nil else { return }
-        report(SettledOnce.self, settledOnce.handedIn(window, digest: digest))
+        report(SettledOnce.self, settledOnce.handedIn(window, digest: digest, isDifference: isDifference))
     }
 
     /// Compares an account at the central bank with the ledger.

@@ -1,6 +1,7 @@
 import Audit
 import ClearingModel
 import Raft
+import Wire
 
 /// Checks every invariant of the simulated world. It checks changes after each iteration, and everything in intervals
 /// and at the end.
@@ -22,7 +23,19 @@ package final class Checker {
     package var now = MonotonicTime(0)
 
     let shards: [ShardID]
-    let replay: LiveReplay
+    /// The model. After a loss it is built again.
+    var replay: LiveReplay
+    let newReplay: () -> LiveReplay
+    /// The committed data entries that are not lost, in the order of their commits.
+    var commits: [(shard: ShardID, index: LogIndex)] = []
+    /// For each shard, the epoch of its last committed data entry.
+    var begun: [Epoch]
+    /// For the number of each recovery that was given a backup, where its shards end.
+    var offered: [UInt64: [LogEnd]] = [:]
+    /// The epoch of the node that has sent the reply that is reported now.
+    var replyEpoch = Epoch.last
+    /// Called when committed entries of a clearing shard are lost.
+    var hasGoneBack: (() -> Void)?
     let arena = Arena()
     let collides: Bool
     /// These two have one element for each shard.
@@ -30,6 +43,9 @@ package final class Checker {
     var references: [ReferenceLog]
     /// The reports of closed windows.
     var reports: ReportTable
+    /// After a recovery, the windows up to this one are right only together. Also without a loss, a credit that was
+    /// not confirmed yet is taken back and booked again, perhaps in another window.
+    var joinedThrough = WindowID.zero
     /// One element for each node.
     var tracks: [NodeTrack?]
     /// The tracks of replicas whose disks were taken away, with their last state.
@@ -85,6 +101,7 @@ package final class Checker {
     var runsComplete = RunsComplete()
     var keptEntries = KeptEntries()
     var mapConverges = MapConverges()
+    var oneHistory: OneHistory
 
     /// - Parameters:
     ///   - fingerprintMask: the same as in the cluster's `LedgerOptions`.
@@ -98,7 +115,10 @@ package final class Checker {
         collides = fingerprintMask != .max
         shards = topology.placements.map(\.shard)
         let count = shards.count
-        replay = LiveReplay(topology: topology, fingerprintMask: fingerprintMask, limits: limits)
+        newReplay = { LiveReplay(topology: topology, fingerprintMask: fingerprintMask, limits: limits) }
+        replay = newReplay()
+        begun = Array(repeating: .zero, count: count)
+        oneHistory = OneHistory(shards: count)
         tables = Array(repeating: RecordTable(), count: count)
         references = Array(repeating: ReferenceLog(), count: count)
         reports = ReportTable(shards: topology.shardCount)
@@ -122,7 +142,7 @@ package final class Checker {
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
-            blocksHold, equalRuns, runsComplete, keptEntries, mapConverges,
+            blocksHold, equalRuns, runsComplete, keptEntries, mapConverges, oneHistory,
         ]
         return Coverage(rows: (invariants + products.all).map { $0.coverage })
     }
@@ -156,6 +176,7 @@ package final class Checker {
     /// A node uses this map from now on.
     func follow(_ map: ClusterMap, _ track: NodeTrack) {
         report(MapConverges.self, mapConverges.uses(map, track))
+        report(OneHistory.self, oneHistory.entered(map, track))
         track.mapNumber = map.number
         if map.number >= self.map.number { self.map = map }
     }
@@ -166,6 +187,16 @@ package final class Checker {
         while tracks.count <= position { tracks.append(nil) }
         if let known = tracks[position] { former.append(known) }
         tracks[position] = former.firstIndex { $0.replica == replica }.map { former.remove(at: $0) }
+    }
+
+    /// A node that does not run gets an old image of its disk. That is damage which nobody has to notice.
+    func copiedBack(_ replica: ReplicaID, _ disk: any DiskView) {
+        changedDisk(of: replica.node, to: nil)
+        former.removeAll { $0.replica == replica }
+        tracks[Int(replica.node.rawValue)] = NodeTrack(replica, disk: disk, topology: topology)
+        damaged(replica.node)
+        track(replica.node)?.rememberVotes()
+        track(replica.node)?.hasSnapshots = true
     }
 
     /// All machines have slept, while their clocks went on.

@@ -7,9 +7,9 @@ struct ClosedWindows: Invariant {
     private(set) var tally = Tally()
     /// From window 1 on, over all shards and currencies.
     private var sums: [UInt128] = []
-    /// Whether credit streams restart. They may take money back in a later window and give it again in
-    /// the same one. That adds as much to the debits as to the credits.
-    var hasRestarts = false
+
+    /// The payments are counted again after a loss.
+    mutating func forget() { sums = [] }
 
     /// A committed record was accepted. It may be a payment, or the bank's approval to one.
     ///
@@ -28,7 +28,7 @@ struct ClosedWindows: Invariant {
         let place = Int(window.rawValue) - 1
         let paid = place < sums.count ? sums[place] : 0
         let (debits, credits) = rows.reduce((UInt128(0), UInt128(0))) { ($0.0 + $1.debits, $0.1 + $1.credits) }
-        if debits == credits, debits == paid || hasRestarts && debits > paid { return nil }
+        if debits == credits, debits == paid { return nil }
         return "window \(window): payments of \(paid) were accepted, the reports have debits of \(debits) and credits "
             + "of \(credits)"
     }

@@ -25,11 +25,11 @@ struct CreditStreamOrder: Invariant {
         if now.number < before.applied.number {
             return "\(stream): the cursor went from \(before.applied.number) back to \(now.number)"
         }
+        guard now.number.count > 0 else { return nil }
         if now.number.rawValue > min(model.closed, model.applied) {
             return "\(stream): applied batch \(now.number); the committed logs close \(model.closed) and apply "
                 + "\(model.applied)"
         }
-        guard now.number.count > 0 else { return nil }
         let slot = source.position * shards + iteration.shard.position
         let first = hashes[slot][now.number]
         guard let first else {
@@ -56,7 +56,7 @@ struct CreditStreamOrder: Invariant {
         if closed.rawValue > model.closed || confirmed > closed {
             return "\(stream): closed \(closed), confirmed \(confirmed); the committed log closes \(model.closed)"
         }
-        // After a restart, the source counts from a number that the destination has not received yet.
+        // In a new epoch, the source counts from a number that the destination has not received yet.
         if confirmed.count > 0, confirmed.rawValue > min(model.applied, model.confirmed) {
             return "\(stream): forgot batches up to \(confirmed); the destination applied \(model.applied), and "
                 + "\(model.confirmed) are confirmed in the log"

@@ -23,6 +23,8 @@ struct EqualStates: Invariant {
             + "replica before it \(known)"
     }
 
+    mutating func forget(_ shard: ShardID) { targets[shard.position] = nil }
+
     /// Whether to compare the whole state at this index of a shard.
     func wantsWhole(_ shard: ShardID, at index: LogIndex) -> Bool { targets[shard.position]?.index == index }
 

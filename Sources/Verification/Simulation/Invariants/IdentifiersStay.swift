@@ -4,13 +4,18 @@ import ClearingModel
 struct IdentifiersStay: Invariant {
     static let rule = "a BIC or a member id, together with a currency, never moves to another participant"
     private(set) var tally = Tally()
-    private var owners: [String: ParticipantID] = [:]
+    /// With the directory's last committed entry at the first acknowledgement.
+    private var owners: [String: (participant: ParticipantID, since: LogIndex)] = [:]
 
-    mutating func acknowledged(_ profile: ParticipantProfile, currency: UInt16) -> String? {
+    /// The directory has lost its entries after this one.
+    mutating func forget(after index: LogIndex) { owners = owners.filter { $1.since <= index } }
+
+    mutating func acknowledged(_ profile: ParticipantProfile, currency: UInt16, at index: LogIndex) -> String? {
         tally.checks += 1
         for identifier in profile.identifiers {
-            let owner = owners.updateValue(profile.participant, forKey: "\(identifier) \(currency)")
-            if let owner, owner != profile.participant {
+            let key = "\(identifier) \(currency)"
+            if owners[key] == nil { owners[key] = (profile.participant, index) }
+            if let owner = owners[key]?.participant, owner != profile.participant {
                 return "\(identifier) belonged to participant \(owner), and now belongs to \(profile.participant)"
             }
         }
@@ -21,6 +26,8 @@ struct IdentifiersStay: Invariant {
 extension Checker {
     /// The directory has acknowledged a profile.
     func acknowledged(_ profile: ParticipantProfile, currency: UInt16) {
-        report(IdentifiersStay.self, identifiersStay.acknowledged(profile, currency: currency))
+        guard !isOutdated(.directory) else { return }
+        let committed = references[ShardID.directory.position].committed
+        report(IdentifiersStay.self, identifiersStay.acknowledged(profile, currency: currency, at: committed))
     }
 }

@@ -6,7 +6,8 @@ struct MapConverges: Invariant {
         "maps with one number are equal, and no node goes back to an older one; without faults the moves end, and "
         + "the members are those of the map (docs/internals/decisions/0035-cluster-map.md)"
     private(set) var tally = Tally()
-    private var maps: [UInt64: ClusterMap] = [:]
+    /// By number and recovery: two operators may begin the same epoch.
+    private var maps: [[UInt64]: ClusterMap] = [:]
 
     /// A node uses another map than before, or its process has started.
     mutating func uses(_ map: ClusterMap, _ track: NodeTrack) -> String? {
@@ -14,7 +15,7 @@ struct MapConverges: Invariant {
         if map.number < track.mapNumber, !track.wasDamaged {
             return "\(track.replica) went from map \(track.mapNumber) back to map \(map.number)"
         }
-        guard let known = maps.updateValue(map, forKey: map.number), known != map else { return nil }
+        guard let known = maps.updateValue(map, forKey: [map.number, map.recovery]), known != map else { return nil }
         return "\(track.replica) has another map \(map.number) than a node before it: \(map), and not \(known)"
     }
 }

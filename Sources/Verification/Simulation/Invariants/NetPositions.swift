@@ -3,10 +3,12 @@ import Wire
 
 /// Multilateral netting: the net credits of a window equal its net debits.
 struct NetPositions: Invariant {
-    static let rule = "the net positions of a window that every shard has closed sum to 0 in each currency"
+    static let rule =
+        "the net positions of a window that every shard has closed sum to 0 in each currency; after a recovery, "
+        + "those of all windows so far"
     private(set) var tally = Tally()
 
-    /// The last shard has closed a window. `rows` are those of all shards.
+    /// The last shard has closed a window. `rows` are those of all shards, and after a loss of all windows so far.
     mutating func closed(_ window: WindowID, _ rows: [SettlementRow]) -> String? {
         if !rows.isEmpty { tally.checks += 1 }
         for currency in Set(rows.map(\.currency)).sorted() {

@@ -44,7 +44,7 @@ final class NodeTrack {
     var isDamaged = false
     /// For each shard, the last entry that the disk may have contained when it was damaged.
     var heldWhenHarmed: [LogIndex]
-    /// The disk was damaged at some time. The effects may appear late.
+    /// The disk was damaged at some time, or has entries that its shard has lost. The effects may appear late.
     var wasDamaged = false
     /// Whether a peer has ever sent this replica a snapshot.
     var hasSnapshots = false
@@ -97,7 +97,7 @@ final class NodeTrack {
         forgetGroup(shard.position)
     }
 
-    private func forgetGroup(_ shard: Int) {
+    func forgetGroup(_ shard: Int) {
         last[shard] = nil
         memberships[shard] = nil
         closedWindows[shard] = .zero

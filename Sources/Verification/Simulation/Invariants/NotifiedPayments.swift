@@ -49,9 +49,11 @@ struct NotifiedPayments: Invariant {
     init(closedDays: Int) { self.closedDays = closedDays }
 
     /// A subscriber has received every event from the ordinal `from` up to `next`.
+    ///
+    /// - Parameter isAfterLoss: the end of a request may be lost, so that it looks open again.
     mutating func observed(
         _ lines: [FeedLine], of shard: ShardID, to listener: FeedInterest, from: Ordinal, next: Ordinal,
-        isExpired: Bool, _ replay: LiveReplay
+        isExpired: Bool, isAfterLoss: Bool = false, _ replay: LiveReplay
     ) -> String? {
         var place: String { "shard \(shard), payments \(from) to \(next), \(listener)" }
         guard next <= replay.nextOrdinal(of: shard) else {
@@ -69,7 +71,8 @@ struct NotifiedPayments: Invariant {
                 left.removeFirst()
             } else if !isExpired || replay.keptDays(of: shard, closed: closedDays).contains(payment.id.day) {
                 let isOver =
-                    decision.outcome == .reserved && replay.decision(of: payment.id, in: shard)?.outcome != .reserved
+                    decision.outcome == .reserved
+                    && (isAfterLoss || replay.decision(of: payment.id, in: shard)?.outcome != .reserved)
                 if !isOver { return "\(place): it was not notified of \(payment.id); \(decision.text)" }
             }
         }

@@ -27,6 +27,7 @@ struct RealTimeOrder: Invariant {
     private var observed: [LogSlot]
     /// For each id, the newest position in its shard that any client had observed when the id was first sent.
     private var sentAfter: [TransactionID: LogSlot] = [:]
+    private var sentIDs: [TransactionID] = []
     private var acknowledged: [TransactionID: Acknowledged] = [:]
     /// In the order of their first acknowledgement.
     private(set) var ids: [TransactionID] = []
@@ -37,7 +38,9 @@ struct RealTimeOrder: Invariant {
 
     /// A client sends an id. Only the first time counts.
     mutating func sent(_ id: TransactionID, to shard: ShardID) {
-        if sentAfter[id] == nil { sentAfter[id] = observed[shard.position] }
+        guard sentAfter[id] == nil else { return }
+        sentAfter[id] = observed[shard.position]
+        sentIDs.append(id)
     }
 
     /// A client learned where an id was decided. `isOwn` means that the client's own record decided it.
@@ -57,6 +60,17 @@ struct RealTimeOrder: Invariant {
         return
             "\(id) was decided in entry \(place.index), slot \(place.slot) of shard \(shard); when it was first sent "
             + "a client had observed entry \(after.index), slot \(after.slot)"
+    }
+
+    /// A shard has lost its entries after this one.
+    mutating func forget(after index: LogIndex, of shard: ShardID, _ slots: SlotMap) {
+        let end = LogSlot(index: index.rawValue, slot: .max)
+        observed[shard.position] = min(observed[shard.position], end)
+        for id in sentIDs where slots.route(id) == shard { sentAfter[id] = sentAfter[id].map { min($0, end) } }
+        for id in ids where acknowledged[id]!.shard == shard && acknowledged[id]!.index > index {
+            acknowledged[id] = nil
+        }
+        ids = ids.filter { acknowledged[$0] != nil }
     }
 
     func observed(of shard: ShardID) -> LogIndex { LogIndex(observed[shard.position].index) }

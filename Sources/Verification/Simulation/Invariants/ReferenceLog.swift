@@ -23,6 +23,8 @@ struct ReferenceLog {
 
     mutating func append(_ entry: Entry) { entries.append(entry) }
 
+    mutating func cut(after index: LogIndex) { entries.removeLast(entries.count - Int(index.rawValue)) }
+
     /// The last entry that was committed in a term before `term`; zero if there is none.
     func lastCommitted(before term: Term) -> LogIndex {
         var index = committed

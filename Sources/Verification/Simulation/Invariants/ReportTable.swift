@@ -23,6 +23,13 @@ struct ReportTable {
     /// Adds the report of the shard's next window.
     mutating func add(_ report: ClosedReport, of shard: ShardID) { reports[shard.position - 1].append(report) }
 
+    /// Removes the newest reports of a shard, down to one that is kept.
+    mutating func cut(_ shard: ShardID, isKept: (WindowID) -> Bool) {
+        while case let count = reports[shard.position - 1].count, count > 0, !isKept(WindowID(UInt32(count))) {
+            reports[shard.position - 1].removeLast()
+        }
+    }
+
     /// Every shard has closed this window; 0 = none.
     var closedThrough: WindowID { WindowID(UInt32(reports.map(\.count).min() ?? 0)) }
 

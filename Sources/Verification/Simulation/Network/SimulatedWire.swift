@@ -1,3 +1,4 @@
+import ClearingModel
 import DequeModule
 import Engine
 import Wire
@@ -8,6 +9,7 @@ final class SimulatedWire {
     enum End {
         case node(Int, ConnectionID)
         case client(Int, connection: UInt32)
+        case command(SimulatedCall)
     }
 
     enum Packet {
@@ -39,6 +41,8 @@ final class SimulatedWire {
     let number: Int
     /// The first side is a node. The second one, a node or a client, has opened the connection.
     let sides: [Side]
+    /// The epoch of the first side. A node that enters another one ends its connections.
+    var epoch = Epoch.zero
     /// The node (the first side) stops reading until the client (the second side) has read half of the bytes that wait
     /// for it.
     var isLimited = false

@@ -18,7 +18,13 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case clocksBack, clocksWrongAtStart
     case slowReads, runDamage
     case addNode, decommission, rebalance, cancel, death, unmount, comeBack
+    case lostDisks, newEpoch, copiedBack, lostCities, returningDisk, interruptedRecovery, secondOperator, restore
 
+    /// Only worlds with losses have these. The last ones are not planned: they happen during a recovery.
+    static let losses: [FaultKind] = [
+        .lostDisks, .newEpoch, .copiedBack, .lostCities, .returningDisk, .interruptedRecovery, .secondOperator,
+        .restore,
+    ]
     /// Only worlds with spare machines draw these.
     static let growth: [FaultKind] = [.addNode, .decommission, .rebalance, .cancel, .death, .unmount, .comeBack]
 }
@@ -66,9 +72,11 @@ extension WorldParameters {
     /// The faults of this world: those of its scenario, or else faults drawn from its seed, in order of time.
     func plan() -> [PlannedFault] {
         if let scenario { return scenario }
-        let usual = faultKinds.filter { !FaultKind.growth.contains($0) }
+        let usual = faultKinds.filter { !(FaultKind.growth + FaultKind.losses).contains($0) }
         var plan = draw(faults, of: usual, seed: seed ^ 0xFA17_5C4E_D01E_0002)
         plan += draw(growthFaults, of: faultKinds.filter(FaultKind.growth.contains), seed: seed ^ 0x6207_FA17)
+        let disasters: [FaultKind] = [.lostDisks, .lostDisks, .lostDisks, .newEpoch, .copiedBack]
+        plan += draw(losses, of: disasters + (hasBackup ? [.lostCities, .lostCities] : []), seed: seed ^ 0x1055_FA17)
         plan += (0..<UInt64(min(earlyDays, seconds))).map {
             PlannedFault(number: 0, kind: .days, at: $0 * 1_000_000, lasts: 0, node: 0, seed: seed &+ $0)
         }

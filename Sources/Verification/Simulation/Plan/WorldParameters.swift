@@ -80,14 +80,16 @@ package struct WorldParameters: Sendable {
     package var isPrefunded = false
     /// Whether some participants have euros. All others have yuan.
     package var hasTwoCurrencies = false
-    /// Whether operators restart credit streams, although nothing is lost. Nobody may notice it.
-    package var restartsCredits = false
 
     /// The kinds of faults in this world, and the number of faults.
-    package var faultKinds = FaultKind.allCases.filter { !FaultKind.growth.contains($0) }
+    package var faultKinds = FaultKind.allCases.filter { !(FaultKind.growth + FaultKind.losses).contains($0) }
     package var faults = 12
     /// The number of further faults, of the kinds in `FaultKind.growth`.
     var growthFaults = 0
+    /// The number of further faults that end with a recovery.
+    var losses = 0
+    /// Whether `suanpan backup` runs. Most recoveries then use it.
+    package var hasBackup = false
     /// The number of further faults `days`, one in each of the first seconds.
     var earlyDays = 0
     /// Whether `cluster init` and its nodes crash while the cluster is founded.
@@ -135,6 +137,7 @@ package struct WorldParameters: Sendable {
         // These are drawn further down, so that older seeds keep their worlds.
         let later: [FaultKind] =
             [.slowReader, .clocksBack, .clocksWrongAtStart, .slowReads, .runDamage] + FaultKind.growth
+            + FaultKind.losses
         it.faultKinds = FaultKind.allCases.filter { !later.contains($0) && random.below(5) < 2 }
         it.faults = Int(random.below(30))
         it.isBeyondBudget = random.below(10) == 0
@@ -152,7 +155,7 @@ package struct WorldParameters: Sendable {
         it.isPrefunded = random.below(3) == 0 && it.hasSettlement && it.fingerprintMask == .max
         it.products = ProductLimits(&random)
         it.hasTwoCurrencies = random.oneIn(5)
-        it.restartsCredits = random.oneIn(4) && it.shards > 1
+        if random.oneIn(4), it.shards > 1 { it.drawLosses() }
         it.hasHostile = random.oneIn(2)
         it.hasProfiles = random.oneIn(3)
         it.hasFetches = random.oneIn(2)
@@ -184,6 +187,13 @@ package struct WorldParameters: Sendable {
         guard random.oneIn(4) else { return }
         (earlyDays, retainedClosedDays, hasSettlement, schedule) = (5, min(retainedClosedDays, 1), true, 1)
         (segmentBytes, checkpointBytes, checkpointLagSegments) = (256 << 10, 16 << 10, 1)
+    }
+
+    private mutating func drawLosses() {
+        var random = SeededRandom(seed: seed ^ 0x1055_0049)
+        losses = Int(random.within(1...4))
+        faultKinds += [.interruptedRecovery, .secondOperator].filter { _ in random.oneIn(2) }
+        hasBackup = random.oneIn(2)
     }
 
     var machines: Int { nodes + spares }
@@ -264,7 +274,8 @@ package struct WorldParameters: Sendable {
         if hasBlocks { parts.append("blocks") }
         if isPrefunded { parts.append("prefunded") }
         if hasTwoCurrencies { parts.append("two currencies") }
-        if restartsCredits { parts.append("restarts of credits") }
+        if losses > 0 { parts.append("\(losses) losses") }
+        if hasBackup { parts.append("a backup") }
         if isBeyondBudget { parts.append("beyond the budget") }
         return parts.joined(separator: ", ")
     }

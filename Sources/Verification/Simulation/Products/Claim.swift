@@ -61,7 +61,13 @@ struct BillPaidOnce: Invariant {
     /// The accepted payment of each bill, by its number. The simulated wallets have it as their reference.
     private var paid: [UInt64: TransactionID] = [:]
 
+    /// A bill whose claim is lost can be claimed and paid again.
+    var doubtedThrough: UInt64 = 0
+
+    mutating func forget() { paid = [:] }
+
     mutating func accepted(_ payment: Instruction) -> String? {
+        guard payment.reference > doubtedThrough else { return nil }
         tally.checks += 1
         return paid.updateValue(payment.id, forKey: payment.reference).map {
             "\(payment.id) is accepted for the same bill as \($0)"

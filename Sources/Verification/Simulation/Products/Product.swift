@@ -38,6 +38,16 @@ struct ProductInvariants {
     fileprivate var paidOnce = PaidOnce()
     fileprivate var billPaidOnce = BillPaidOnce()
 
+    /// The records are reported again after a loss.
+    mutating func forget() {
+        refundsWithinPayment.forget()
+        paidOnce.forget()
+        billPaidOnce.forget()
+    }
+
+    /// The claims of the bills up to this number may be lost.
+    mutating func doubtBills(through number: UInt64) { billPaidOnce.doubtedThrough = number }
+
     var all: [any Invariant] { [refundsWithinPayment, paidOnce, billPaidOnce] }
 }
 

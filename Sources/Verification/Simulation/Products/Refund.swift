@@ -39,6 +39,8 @@ struct RefundsWithinPayment: Invariant {
     /// What was given back of each payment.
     private var refunded: [TransactionID: UInt64] = [:]
 
+    mutating func forget() { refunded = [:] }
+
     /// - Parameter payment: the accepted payment that the refund names; `nil` = there is none.
     mutating func accepted(_ refund: Instruction, of payment: Instruction?) -> String? {
         guard let payment, payment.creditor == refund.id.debtor else { return nil }

@@ -30,6 +30,8 @@ struct PaidOnce: Invariant {
     /// The accepted payment for each purchase, by its first payment.
     private var paid: [TransactionID: TransactionID] = [:]
 
+    mutating func forget() { (purchases, paid) = ([:], [:]) }
+
     /// The log has taken a note.
     mutating func noted(_ note: Resumption) {
         purchases[note.successor] = purchases[note.failed] ?? note.failed

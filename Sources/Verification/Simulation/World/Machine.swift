@@ -62,6 +62,10 @@ final class Machine {
 
     /// The node stays dead until the end of the liveness phase.
     var isDeadForEver = false
+    /// The disk is lost, and the node has not started since.
+    var isGone = false
+    /// A removed replica on this disk has entries that its shard has lost.
+    var isBarred = false
     /// Until this time the process may stop by itself, because of a fault.
     var excusedUntil: UInt64 = 0
     /// The disk was damaged by an injected fault and may not be repaired yet.

@@ -20,7 +20,7 @@ extension World {
         }
         let strikesLater: [FaultKind] = [
             .crashPoint, .hunt, .failWrite, .failSync, .diskFull, .slowReader, .addNode, .decommission, .rebalance,
-            .cancel, .comeBack,
+            .cancel, .comeBack, .lostDisks, .newEpoch, .copiedBack, .lostCities, .restore,
         ]
         if injected[fault.kind] == before, !strikesLater.contains(fault.kind) {
             trace.add(.notice, at: now, node: fault.node, 0, "#\(fault.number) finds nothing to break")
@@ -174,6 +174,12 @@ extension World {
         case .unmount:
             moveVictims(fault)
             unmount(fault, &random)
+        case .lostDisks: loseDisks(fault, &random)
+        case .newEpoch: callOperators(isForced: true)
+        case .copiedBack: copyBack(fault)
+        case .lostCities: heal(fault) { [unowned self] in loseCities() }
+        // They happen during a recovery.
+        case .returningDisk, .interruptedRecovery, .secondOperator, .restore: break
         }
     }
 

@@ -53,7 +53,9 @@ extension World {
         guard !isHealing else { return }
         var random = SeededRandom(seed: fault.seed)
         let isKnown = clients.allSatisfy { $0.core.topology.nodes.contains { map.topology.node($0.id) != nil } }
-        guard isKnown, let machine = spares.filter({ $0.replica != nil }).randomElement(using: &random) else {
+        guard isKnown, !disaster.wantsRecovery,
+            let machine = spares.filter({ $0.replica != nil }).randomElement(using: &random)
+        else {
             return heal(fault, after: 500_000) { self.bringBack(fault) }
         }
         if !random.oneIn(3) { wipe(machine, downFor: fault.lasts / 4) }
@@ -78,7 +80,7 @@ extension World {
     /// at once: then nobody can admit them, and nothing is lost.
     func unmount(_ fault: PlannedFault, _ random: inout SeededRandom) {
         let hit = random.oneIn(3) ? machines.filter(\.isInstalled) : [victim(&random)].compactMap { $0 }
-        guard !hit.isEmpty, machines.allSatisfy({ $0.unmounted == nil }) else { return }
+        guard !hit.isEmpty, !disaster.isOpen, machines.allSatisfy({ $0.unmounted == nil }) else { return }
         strikes(.unmount)
         for machine in hit {
             let own = (machine.disk, machine.replica)
@@ -103,7 +105,9 @@ extension World {
 
     /// Runs once in a simulated second. Sooner or later the operators empty a replaced disk, as the status tells them.
     func emptyReplacedDisks() {
-        for machine in living where isReplaced(machine) && machine.unmounted == nil && faultRandom.oneIn(3) {
+        guard !disaster.wantsRecovery else { return }
+        for machine in living
+        where (isReplaced(machine) || needsEmptyDisk(machine)) && machine.unmounted == nil && faultRandom.oneIn(3) {
             wipe(machine, downFor: 100_000)
         }
     }
@@ -112,7 +116,9 @@ extension World {
 
     /// A node whose disk may be damaged or lost now.
     func victim(_ random: inout SeededRandom) -> Machine? {
-        guard let machine = victims.randomElement(using: &random).map({ machines[$0] }) else { return nil }
+        guard !disaster.isOpen || parameters.isBeyondBudget,
+            let machine = victims.randomElement(using: &random).map({ machines[$0] })
+        else { return nil }
         return machine.replica != nil && machine.unmounted == nil && !machine.isDeadForEver ? machine : nil
     }
 

@@ -36,7 +36,10 @@ extension World {
         let link = links[index]
         guard let caller = machines[link.second].engine, link.wire == nil else { return }
         let called = machines[link.first].node
-        if caller.isConnected(to: called) || caller.isDropped || caller.map.topology.node(called) == nil {
+        // Old images must not form a quorum before they have entered the next epoch.
+        let isKeptApart = caller.map.epoch == disaster.imageEpoch
+        if isKeptApart || caller.isConnected(to: called) || caller.isDropped || caller.map.topology.node(called) == nil
+        {
             links[index].failures = 0
             return redial(index, after: 500_000)
         }
@@ -79,9 +82,11 @@ extension World {
                 trace.mix(id.rawValue)
                 return SimulatedWire.Side(end, place: position)
             case .client(let client, _): return SimulatedWire.Side(end, place: machines.count + client)
+            case .command: return SimulatedWire.Side(end, place: officePlace)
             }
         }
         wires.append(SimulatedWire(number: number, sides: sides))
+        wires[number]?.epoch = machines[sides[0].place].engine?.map.epoch ?? .last
         return number
     }
 
@@ -229,12 +234,12 @@ extension World {
             if parameters.spares > 0, max(from, to.place) < machines.count {
                 checker.heard(machines[from].node, by: machines[to.place].node)
             }
-            deliver(parts, to: to.end)
+            deliver(parts, on: wire, to: to.end)
         case .end: if to.isOpen { lose(side, of: wire, byReset: false) }
         }
     }
 
-    private func deliver(_ parts: [OutputQueue.Part], to end: SimulatedWire.End) {
+    private func deliver(_ parts: [OutputQueue.Part], on wire: SimulatedWire, to end: SimulatedWire.End) {
         switch end {
         case .node(let position, let id):
             let machine = machines[position]
@@ -247,8 +252,9 @@ extension World {
         case .client(let number, let connection):
             for part in parts {
                 trace.add(.clientReceived, at: now, node: number, part.checksum)
-                feed(part) { clients[number].received($0, on: connection, in: self) }
+                feed(part) { clients[number].received($0, on: connection, from: wire.epoch, in: self) }
             }
+        case .command(let command): for part in parts { feed(part) { command.received($0, in: self) } }
         }
     }
 
@@ -276,6 +282,7 @@ extension World {
             machine.closed(id, at: now)
             scheduleIteration(machine)
         case .client(let number, let connection): clients[number].closed(connection, wire: wire.number, in: self)
+        case .command(let command): command.ended(in: self)
         }
     }
 

@@ -10,6 +10,7 @@ extension World {
         precondition(!machine.isUp, "one process a node")
         machine.life += 1
         machine.drain = nil
+        (machine.isGone, machine.isBarred) = (false, false)
         machine.isIterationScheduled = false
         machine.nextTick = .max
         machine.lanes = DiskLane.all
@@ -48,8 +49,6 @@ extension World {
         configuration.runOptions = parameters.runOptions
         configuration.horizonDelay = parameters.horizonDelay
         configuration.entryRecords = parameters.entryRecords
-        // So restarts meet credits that are applied and not confirmed, which is rare otherwise.
-        if parameters.seed % 3 > 0 { configuration.creditRestartWait = .zero }
         configuration.snapshotChunkBytes = parameters.snapshotChunk
         configuration.repairReplyBytes = parameters.snapshotChunk
         configuration.checkpointLagSegments = parameters.checkpointLagSegments
@@ -215,6 +214,7 @@ extension World {
         for event in effects.events {
             let fields = event.fields.map { "\($0.0)=\($0.1)" }.joined(separator: " ")
             trace.add(.notice, at: now, node: machine.position, 0, "\(event.kind.rawValue) \(fields)")
+            if event.kind == .replicaBarred { machine.isBarred = true }
             if event.kind == .snapshotBegins, let shard = event.shard { maySnapshotLoseItsSender(shard) }
         }
         if let failure = effects.fatal, machine.life == life { failed(machine, failure) }
@@ -319,6 +319,10 @@ extension World {
         trace.add(.failure, at: now, node: machine.position, 0, failure.text)
         // Damage has destroyed both copies of the identity. The operator does what the message says.
         if machine.newcomer != nil, failure.isConfiguration, machine.isDamaged, machine.unmounted == nil {
+            return wipe(machine, downFor: 200_000)
+        }
+        // A recovery has given the disk up. The operator does what the message says.
+        if failure.text.contains("recovered without this disk"), machine.unmounted == nil {
             return wipe(machine, downFor: 200_000)
         }
         let isExcused = now < machine.excusedUntil || parameters.isBeyondBudget || isReplaced(machine)

@@ -55,7 +55,6 @@ extension World {
     private func setUp() {
         trace.add(.phase, at: now, node: 0, 0, "set up")
         for machine in machines where machine.isInstalled { start(machine) }
-        let office = clients[parameters.clients]
         office.start(in: self)
         continueFounding()
         _ = run(until: Self.setUpTime, pause: 0) { self.mapEditor.founding == nil }
@@ -110,7 +109,7 @@ extension World {
             machine.disk.replaceUnreadable()
             scheduleIteration(machine)
         }
-        let areHarmedDead = parameters.mayLoseNodes && faultRandom.oneIn(3)
+        let areHarmedDead = parameters.mayLoseNodes && faultRandom.oneIn(3) && !disaster.isOpen
         if areHarmedDead { for victim in victims { endForEver(machines[victim]) } }
         for machine in machines where !machine.isUp && !machine.isDeadForEver {
             queue.push(.start(node: machine.position, life: machine.life), at: now + 1_000)
@@ -122,8 +121,9 @@ extension World {
         }
         simulatedOperator.isChanging = false
         simulatedOperator.restoreParticipants()
-        guard prefundsEnough(), takesUpWork(), parameters.mayLoseNodes, !areHarmedDead, parameters.budget > 0,
-            faultRandom.oneIn(3), hasAllVoters
+        guard recovers(), prefundsEnough(), takesUpWork(), parameters.mayLoseNodes, !areHarmedDead,
+            parameters.budget > 0,
+            faultRandom.oneIn(3), hasAllVoters, !disaster.isOpen
         else { return }
         trace.add(.phase, at: now, node: 0, 0, "others stay dead")
         let others = living.map(\.position).filter { !victims.contains($0) }
@@ -134,6 +134,14 @@ extension World {
     func endForEver(_ machine: Machine) {
         machine.isDeadForEver = true
         crash(machine, power: true, downFor: nil)
+    }
+
+    private func recovers() -> Bool {
+        guard disaster.wantsRecovery else { return true }
+        if !run(until: now + Self.healingTime, { !self.disaster.wantsRecovery }), violation == nil {
+            fail("Liveness", Self.liveness, "the recovery \(disaster.lastEnd); \(unfinished)")
+        }
+        return violation == nil
     }
 
     /// In some worlds, participants pay only what they have prefunded. Waits until they have prefunded enough.
@@ -164,10 +172,11 @@ extension World {
         if !run(until: limit, { self.isFinished }), violation == nil {
             fail("Liveness", Self.liveness, unfinished)
         }
-        let end = parameters.spares > 0 ? healingStart + Self.movingTime : limit
+        let end = parameters.spares > 0 || map.epoch > .zero ? healingStart + Self.movingTime : limit
         if violation == nil, !isAtRest, !run(until: end, pause: 100_000, { self.isAtRest }), violation == nil {
             fail(MapConverges.name, MapConverges.rule, (unmoved + [unfinished]).joined(separator: "; "))
         }
+        awaitBackup()
         return violation == nil
     }
 }

@@ -23,6 +23,7 @@ extension World {
             }
             list += unhealed(machine.node, engine) { self.votes(machine, in: $0) }
         }
+        var directoryVersion = DirectoryVersion.zero
         for placement in topology.placements {
             let statuses = living.filter { votes($0, in: placement.shard) }.compactMap { machine in
                 machine.engine?.groupStatuses().first { $0.shard == placement.shard && $0.part != .none }
@@ -30,6 +31,11 @@ extension World {
             }
             if !statuses.contains(where: { $0.status.part == .leader }) {
                 list.append("shard \(placement.shard) has no leader")
+            }
+            let version = statuses.map(\.status.directoryVersion).max() ?? .zero
+            if placement.shard.isDirectory { directoryVersion = version }
+            if version != directoryVersion {
+                list.append("shard \(placement.shard) has the directory's version \(version)")
             }
             if Set(statuses.map(\.status.applied)).count > 1 {
                 let replicas = statuses.map { node, status in

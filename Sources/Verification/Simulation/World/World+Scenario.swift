@@ -33,6 +33,9 @@ extension World {
                 strikes(.wipe)
                 wipe(one, downFor: fault.lasts)
             }
+        case .newEpoch, .restore:
+            callOperators(isForced: false)
+            disaster.usesBackup = fault.kind == .restore
         case .addNode: add(hit, after: 1_000, rebalance: aim.rebalances)
         case .decommission: mapEditor.append(.decommission(hit.map(\.node)), as: .decommission)
         case .rebalance: mapEditor.append(.rebalance(true), as: .rebalance)
@@ -136,6 +139,7 @@ extension World {
         if plan.contains(where: { $0.number == number && FaultKind.growth.contains($0.kind) }) {
             return unmoved.isEmpty
         }
+        if disaster.wantsRecovery { return false }
         return living.map(\.position).filter(fault.nodes.contains).allSatisfy { !restarting.contains($0) && isBack($0) }
     }
 

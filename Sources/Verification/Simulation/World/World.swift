@@ -36,6 +36,8 @@ package final class World {
     var simulatedOperator: SimulatedOperator
     var mapEditor: SimulatedMapEditor
     var cutOffs: SimulatedCutOffs
+    var disaster: Disaster
+    let backup: SimulatedBackup?
     /// Each kind of randomness has its own source, so that leaving out a fault changes little else.
     var networkRandom: SeededRandom
     var diskRandom: SeededRandom
@@ -121,6 +123,8 @@ package final class World {
         network = SimulatedNetwork(ends: all.count + roles.count)
         simulatedOperator = SimulatedOperator(parameters: parameters, seed: random.next())
         cutOffs = SimulatedCutOffs(parameters: parameters, seed: seed ^ 0xC07_0FF)
+        disaster = Disaster(random: SeededRandom(seed: seed ^ 0x1055))
+        backup = parameters.hasBackup ? SimulatedBackup(seed: seed ^ 0xBAC_4B) : nil
         mapEditor = SimulatedMapEditor(topology, parameters)
         for second in all.indices {
             for first in all.indices where first != second {
@@ -137,6 +141,7 @@ package final class World {
             clients.append(
                 SimulatedClient(number: number, role: role, world: self, recent: recent, seed: random.next()))
         }
+        checker.hasGoneBack = { [unowned self] in historyHasGoneBack() }
     }
 
     /// The first violation of an invariant, or of another rule of the world.

@@ -4,11 +4,11 @@ import TestKit
 import Testing
 import Wire
 
-/// docs/internals/decisions/0015-credit-stream-restart.md.
-@Suite("Credits that begin again")
-struct CreditRestartTests {
+/// docs/internals/decisions/0037-loss-epochs.md.
+@Suite("Credits in a new epoch")
+struct CreditEpochTests {
     @Test(
-        "after a loss and a restart, creditors have exactly what the debtors' shards have paid",
+        "after a loss, creditors have exactly what the debtors' shards have paid",
         arguments: UInt64(1)...12)
     func losses(seed: UInt64) throws {
         var world = ForgetfulShards(seed: seed, count: seed % 2 == 0 ? 2 : 3)
@@ -17,47 +17,40 @@ struct CreditRestartTests {
             for _ in 0..<150 { world.step() }
             let place = round % world.shards.count
             lost += try world.lose(place)
-            // Before anybody notices, the others go on with what they know of the shard.
+            if round == 2 { lost += try world.lose((place + 1) % world.shards.count) }
+            // A cluster that was copied back goes on for a while before anybody notices.
+            for _ in 0..<20 * (round % 2) { world.step() }
+            world.beginEpoch()
             for _ in 0..<20 * round { world.step() }
-            world.restartCredits(of: place)
-            for _ in 0..<20 * round { world.step() }
-            world.settleDown()
+            try world.expectOneDifference()
             try world.expectOnlyKnownPayments()
         }
         #expect(lost > 0)
     }
 
-    @Test("restarting a healthy credit stream changes no position, however often it is requested")
-    func healthy() throws {
+    @Test("epochs without a loss change no position")
+    func healthy() {
         var world = ForgetfulShards(seed: 5, count: 3)
         for _ in 0..<300 { world.step() }
         world.settleDown()
         let money = world.money
         for _ in 0..<3 {
-            for place in world.shards.indices { world.restartCredits(of: place) }
+            world.beginEpoch()
             world.settleDown()
             #expect(world.money == money)
         }
-        // It may also come in the middle of the work.
-        for place in world.shards.indices {
-            for _ in 0..<50 { world.step() }
-            world.restartCredits(of: place)
-        }
-        world.settleDown()
-        try world.expectOnlyKnownPayments()
     }
 
-    @Test("restarts without a loss move no money to another window, whatever is in flight", arguments: UInt64(1)...12)
+    @Test("an epoch may interrupt another, whatever is in flight", arguments: UInt64(1)...12)
     func inFlight(seed: UInt64) throws {
         var world = ForgetfulShards(seed: seed, count: 3)
         for round in 0..<12 {
-            for _ in 0..<60 { world.step() }
-            world.restartCredits(of: round % 3)
+            world.beginEpoch()
+            for _ in 0..<[2, 10, 60][round % 3] { world.step() }
             try world.expectEqualRestores()
         }
-        world.settleDown()
+        try world.expectOneDifference()
         try world.expectOnlyKnownPayments()
-        #expect(world.unbalancedWindows.isEmpty)
     }
 
     @Test("money of a lost payment is taken back in the first window that is not closed, and reported")
@@ -75,10 +68,10 @@ struct CreditRestartTests {
         let before = destination.money(creditor)
 
         let source = ShardDriver(try shards[0].ledger.restored(from: saved))
-        (source.index, source.term) = (index, Term(2))
+        source.index = index
         source.setWindows(open: 2)
         shards[0] = source
-        source.entry(flush: true) { _ = $0.add(CreditRestart(destination: ShardID(2), number: 1)) }
+        for shard in shards { shard.begin(1, flush: true) }
         // Its credits of window 1 are in no batch yet. So it reports no totals, and then pays them again.
         let totals = source.ledger.unconfirmedBatches(to: ShardID(2))[0]
         #expect(totals.isTotals && totals.lineCount == 0)
@@ -98,8 +91,8 @@ struct CreditRestartTests {
             ])
     }
 
-    @Test("only the first batch of a later restart begins, also where the stream had halted")
-    func order() {
+    @Test("an epoch ends a halt, and nothing of another epoch counts")
+    func order() throws {
         let world = TwoShards(seed: 4)
         let (source, destination) = (world.shards[0], world.shards[1])
         let (debtor, creditor) = (world.people[0][0], world.people[1][0])
@@ -108,30 +101,36 @@ struct CreditRestartTests {
         destination.entry { _ = $0.add(forged) }
         destination.entry { _ = $0.add(samples.batch(1, amount: 6, to: creditor)) }
         #expect(destination.ledger.haltedStreams.map(\.reason) == [.mismatch])
+        let old = try #require(destination.ledger.confirmation(for: ShardID(1)))
 
-        source.entry { _ = $0.add(CreditRestart(destination: ShardID(2), number: 2)) }
-        // The same command again, and an older one, change nothing.
-        source.entry(flush: true) { _ = $0.add(CreditRestart(destination: ShardID(2), number: 2)) }
+        source.begin(2)
         source.entry(flush: true) {
-            _ = $0.add(CreditRestart(destination: ShardID(2), number: 1))
+            _ = $0.add(old)
             $0.append(payment(debtor, creditor, 50, sequence: 1))
         }
         let batches = source.ledger.unconfirmedBatches(to: ShardID(2))
-        let first = BatchNumber.start(of: 2).next
-        #expect(batches.map(\.number) == [first, first.next] && source.ledger.isRestarting(to: ShardID(2)))
+        let first = BatchNumber.start(of: Epoch(2)).next
+        #expect(batches.map(\.number) == [first, first.next] && source.ledger.haltedStreams.isEmpty)
+        #expect(destination.ledger.admission(of: batches[0]) == .otherEpoch)
+        destination.begin(2)
+        #expect(destination.ledger.haltedStreams.isEmpty && destination.ledger.confirmation(for: ShardID(1)) == nil)
         #expect(destination.ledger.admission(of: batches[1]) == .notYet(next: first))
-        #expect(destination.ledger.admission(of: batches[0]) == .apply)
-        // The leader has the first one in an entry that is not applied yet.
-        #expect(destination.ledger.admission(of: batches[1], after: batches[0].cursor) == .apply)
-        destination.entry { _ = $0.add(batches[1]) }
-        #expect(destination.ledger.haltedStreams.count == 1)
+        #expect(destination.ledger.admission(of: forged) == .otherEpoch)
         destination.entry { for batch in batches { _ = $0.add(batch) } }
-        #expect(destination.ledger.haltedStreams.isEmpty)
         #expect(destination.ledger.position(of: ParticipantID(creditor)).rows[0].postedCredits == 50)
-        #expect(destination.ledger.admission(of: forged) == .outdated)
-        source.entry { _ = $0.add(destination.ledger.confirmation(for: ShardID(1))!) }
-        #expect(source.ledger.unconfirmedBatches(to: ShardID(2)).isEmpty)
-        #expect(!source.ledger.isRestarting(to: ShardID(2)))
+    }
+
+    @Test("a cursor of an older epoch goes back to where the histories have parted")
+    func lastShared() throws {
+        let driver = ShardDriver()
+        for (epoch, records) in [(UInt16(1), 2), (2, 3), (5, 4)] {
+            driver.decide((0..<records).map { payment(1, 2, 3, sequence: UInt64($0)) })
+            driver.begin(epoch)
+            try driver.restart()
+        }
+        // This history lacks the epochs 3 and 4. They have begun somewhere in epoch 2.
+        let shared = (0...4).map { driver.ledger.lastShared(with: Epoch($0)).nextOrdinal.rawValue }
+        #expect(shared == [2, 5, 9, 5, 5])
     }
 
     @Test("credits that are not confirmed leave again, in the window of their payments")
@@ -142,7 +141,7 @@ struct CreditRestartTests {
         source.entry(flush: true) { $0.append(payment(debtor, creditor, 1, sequence: 1)) }
         for shard in world.shards { shard.setWindows(open: 2) }
         source.entry(flush: true) { $0.append(payment(debtor, creditor, 20, sequence: 2)) }
-        source.entry { _ = $0.add(CreditRestart(destination: ShardID(2), number: 1)) }
+        for shard in world.shards { shard.begin(1) }
         #expect(source.ledger.unconfirmedBatches(to: ShardID(2)).isEmpty)
         #expect(source.ledger.creditsInFlight(to: ShardID(2), after: .zero) == 21)
         let content = source.ledger.encodeCheckpoint()
@@ -155,21 +154,20 @@ struct CreditRestartTests {
         #expect(rows.map(\.postedCredits) == [1, 20] && rows.allSatisfy { $0.postedDebits == 0 })
     }
 
-    @Test("after a restart, a batch may be for a window that was complete before")
+    @Test("no window closes before the totals have arrived, and a batch may be for a window that is closed")
     func completeWindow() {
         let world = TwoShards(seed: 4)
-        let (destination, creditor) = (world.shards[1], world.people[1][0])
-        let samples = CreditStreamTests()
+        let (source, destination) = (world.shards[0], world.shards[1])
+        let (debtor, creditor) = (world.people[0][0], world.people[1][0])
         destination.setWindows(open: 3)
-        destination.entry { _ = $0.add(samples.batch(1, to: creditor, window: 3, complete: 2)) }
-        #expect(destination.ledger.closedThrough == WindowID(2))
-        let first = samples.batch(BatchNumber.start(of: 1).next.rawValue, to: creditor, window: 2)
-        destination.entry { _ = $0.add(first) }
-        #expect(destination.ledger.haltedStreams.isEmpty)
-        #expect(destination.ledger.incomingCursor(from: ShardID(1)) == first.cursor)
-        // Window 2 is closed here, so window 3 has both.
-        let rows = destination.ledger.position(of: ParticipantID(creditor)).rows
-        #expect(rows == [PositionRow(window: WindowID(3), postedDebits: 0, postedCredits: 10)])
+        destination.entry { _ = $0.add(CreditStreamTests().batch(1, to: creditor, window: 3, complete: 3)) }
+        destination.setWindows(open: 4)
+        for shard in world.shards { shard.begin(1) }
+        #expect(destination.ledger.closedThrough == WindowID(2) && destination.ledger.awaitedShards == [ShardID(1)])
+        source.decide(payment(debtor, creditor, 10, sequence: 1))
+        source.setWindows(open: 4)
+        for _ in 0..<3 { world.shards.exchangeCredits() }
+        #expect(destination.ledger.report(of: WindowID(3))?.rows.map(\.credits) == [10])
     }
 
     @Test("totals of many creditors take several batches")
@@ -195,7 +193,7 @@ struct CreditRestartTests {
         for _ in 0..<6 { shards.exchangeCredits() }
         // The destination has forgotten all of it.
         shards[1] = driver(2)
-        shards[0].entry(flush: true) { _ = $0.add(CreditRestart(destination: ShardID(2), number: 1)) }
+        for shard in shards { shard.begin(1, flush: true) }
         let totals = shards[0].ledger.unconfirmedBatches(to: ShardID(2))
         #expect(totals.allSatisfy(\.isTotals) && totals.flatMap(\.lines).map(\.participant.rawValue) == creditors)
         #expect(totals.count == (creditors.count + CreditBatch.maximumLines - 1) / CreditBatch.maximumLines)

@@ -1,59 +1,65 @@
 import ClearingModel
 import Wire
 
-// How a stream begins again after one of its shards has lost entries
-// (docs/internals/decisions/0015-credit-stream-restart.md):
+// With its first entry of an epoch, every shard begins all its streams again, both ways
+// (docs/internals/decisions/0037-loss-epochs.md):
 //
-//     source         creditRestart ──▶ batches of totals ──▶ batches of new credits
-//     destination                      corrects what it has credited, and then continues as before
+//     source         batches of totals ──▶ batches of new credits
+//     destination    corrects what it has credited, and only then closes windows again
 
-/// An operator's command to restart the credit stream to another shard. It is in the log of the source.
-package struct CreditRestart: WireStruct, Hashable {
-    package var destination: ShardID
-    /// How often the stream is restarted, this time included.
-    package var number: UInt32
+/// Where a shard stood when it began an epoch. Whatever an older epoch had beyond that is lost.
+package struct EpochStart: WireStruct, Hashable {
+    package var epoch = Epoch.zero
+    package var nextOrdinal = Ordinal.zero
+    /// That of the last entry before the epoch.
+    package var ledgerTime = WallTime.zero
+    /// The open window of the epoch's first entry.
+    package var window = WindowID.zero
 
-    package static let blank = CreditRestart(destination: .directory, number: 0)
-
-    package init(destination: ShardID, number: UInt32) {
-        self.destination = destination
-        self.number = number
-    }
+    package static let blank = EpochStart()
 
     package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
-        try coder.field(&destination)
-        try coder.check(
-            (1...UInt16(Limits.maximumShards)).contains(destination.rawValue), "restart destination",
-            destination.rawValue)
-        try coder.zeros(2, "restart reserved")
-        try coder.field(&number)
-        try coder.check((1...BatchNumber.maximumRestart).contains(number), "restart number", number)
+        try coder.field(&epoch)
+        try coder.field(&nextOrdinal)
+        try coder.field(&ledgerTime)
+        try coder.field(&window)
+    }
+}
+
+extension ShardLedger {
+    /// That of the last applied entry's term.
+    package var epoch: Epoch { appliedTerm.epoch }
+
+    /// The last point that this shard shares with the history in which a cursor of an older epoch was made.
+    ///
+    /// A restore can bring a history back that lacks the cursor's epoch. It has then parted from this one somewhere in
+    /// the epoch before.
+    package func lastShared(with old: Epoch) -> EpochStart {
+        let (earlier, next) = (epochStarts.last { $0.epoch <= old } ?? .blank, epochStarts.first { $0.epoch > old })
+        guard earlier.epoch == old, let next else { return earlier }
+        return next
+    }
+
+    /// Called before anything of the entry is applied.
+    func begin(_ epoch: Epoch, in window: WindowID) {
+        epochStarts.append(
+            EpochStart(epoch: epoch, nextOrdinal: nextOrdinal, ledgerTime: lastLedgerTime, window: window))
+        for other in 1...shardCount where other != Int(shard.rawValue) {
+            // Credits that the destination has not applied must be booked in the window of their payments. Totals have
+            // no window, so they contain only what is confirmed.
+            let credits = outgoing[other].unconfirmed.map(\.credits).filter { !$0.isEmpty }
+            for credit in credits.joined() {
+                sent[Int(accounts.rows[accounts.slot(of: credit.participant)!].cell)] -= credit
+            }
+            outgoing[other].begin(epoch, with: credits)
+            incoming[other].begin(epoch)
+        }
     }
 }
 
 // MARK: - Source
 
 extension ShardLedger {
-    /// Whether the stream to a destination was restarted, and the destination has not confirmed any batch since then.
-    package func isRestarting(to destination: ShardID) -> Bool {
-        let confirmed = confirmed(by: destination).number
-        return confirmed.restart > 0 && confirmed.count == 0
-    }
-
-    func apply(_ restart: CreditRestart) {
-        let destination = Int(restart.destination.rawValue)
-        guard destination <= shardCount, restart.destination != shard,
-            restart.number > outgoing[destination].last.number.restart
-        else { return }
-        // Credits that the destination has not applied must be booked in the window of their payments. Totals have no
-        // window, so they contain only what is confirmed.
-        let credits = outgoing[destination].unconfirmed.map(\.credits).filter { !$0.isEmpty }
-        for credit in credits.joined() {
-            sent[Int(accounts.rows[accounts.slot(of: credit.participant)!].cell)] -= credit
-        }
-        outgoing[destination].beginAgain(restart.number, with: credits)
-    }
-
     /// The lines of the next batch of totals, and the last participant that they cover.
     func takeTotals(for destination: Int) -> (lines: [CreditLine], notifiedThrough: ParticipantID) {
         let reported = outgoing[destination].notifiedThrough
@@ -95,13 +101,12 @@ extension ShardLedger {
     /// Applies a batch of totals: afterwards, this shard has credited to the covered participants what the source has
     /// paid to them. The source is right, because only the source knows the ids of the payments.
     ///
-    /// What is too much are the newest credits: the source has lost them, or will send them again. Each is taken back
-    /// in its own window, unless that is closed. Otherwise two windows would not sum to 0, and could never be settled.
+    /// The first unclosed window gets the correction. It may belong to another one: the settlement after a loss takes
+    /// all these windows together.
     func correct(by batch: CreditBatch, _ lines: [CreditLine]) {
         let source = Int(batch.source.rawValue)
         let (reported, through) = (incoming[source].notifiedThrough, batch.notifiedThrough)
         var correction = CreditCorrection(source: batch.source)
-        let newestFirst = incoming[source].ahead.keys.sorted(by: >)
         for row in 0..<accounts.funds.count {
             let participant = participant(inRow: row)
             guard participant > reported, participant <= through else { continue }
@@ -110,36 +115,18 @@ extension ShardLedger {
             let (old, new) = (incoming[source].received[row], isPaid ? lines[position].sum : CreditSum())
             guard old != new else { continue }
             incoming[source].received[row] = new
-            var total = old
-            for window in newestFirst {
-                #if SUANPAN_MUTATIONS
-                    if Mutation.active == .takeBackEarly { break }
-                #endif
-                let before = total
-                total.lower(towards: new, using: &incoming[source].ahead[window]![row])
-                correct(row, from: before, to: total, in: window)
-            }
-            correct(row, from: total, to: new, in: closedThrough.next)
-            correction.add(Int128(new.amount) - Int128(old.amount))
+            let change = Int128(new.amount) - Int128(old.amount)
+            book(change, for: Int(accounts.funds[row].slot), in: closedThrough.next) { $0.correct(old, to: new) }
+            correction.add(change)
         }
         incoming[source].notifiedThrough = through
         if correction.participants > 0 { corrections.append(correction) }
-    }
-
-    private func correct(_ row: Int, from old: CreditSum, to new: CreditSum, in window: WindowID) {
-        let change = Int128(new.amount) - Int128(old.amount)
-        book(change, for: Int(accounts.funds[row].slot), in: window) { $0.correct(old, to: new) }
     }
 }
 
 // MARK: - State
 
 extension ShardLedger {
-    /// The windows after the first unclosed one, through the open one.
-    private var laterWindows: [WindowID] {
-        (closedThrough.next.rawValue..<windowState.open.rawValue).map { WindowID($0).next }
-    }
-
     func encodeTotals(_ writer: inout WireWriter, with other: Int) {
         writer.id(outgoing[other].notifiedThrough)
         writer.id(incoming[other].notifiedThrough)
@@ -149,7 +136,6 @@ extension ShardLedger {
         }
         encode(sentTotals(to: other))
         encode(totals(of: incoming[other].received))
-        for window in laterWindows { encode(totals(of: incoming[other].ahead[window] ?? CreditSums())) }
     }
 
     func restoreTotals(_ reader: inout WireReader, with other: Int) throws(WireError) {
@@ -165,21 +151,14 @@ extension ShardLedger {
             }
             sent[Int(account.cell)] = total.sum
         }
-        incoming[other].received = try restoreReceived(&reader)
-        for window in laterWindows { incoming[other].ahead[window] = try restoreReceived(&reader) }
-    }
-
-    private func restoreReceived(_ reader: inout WireReader) throws(WireError) -> CreditSums {
-        var (totals, received) = ([CreditTotal](), CreditSums())
         try reader.list(&totals, "received totals", atMost: Limits.maximumParticipants)
         for total in totals {
             let slot = try known(total.participant)
             let row = Int(accounts.rows[slot].fundsRow)
-            guard row >= 0, received[row] == CreditSum() else {
+            guard row >= 0, incoming[other].received[row] == CreditSum() else {
                 throw .invalid(field: "received total", value: UInt64(total.participant.rawValue))
             }
-            received[row] = total.sum
+            incoming[other].received[row] = total.sum
         }
-        return received
     }
 }

@@ -1,5 +1,4 @@
 import Glibc
-import LocalCluster
 import Settlement
 import Text
 

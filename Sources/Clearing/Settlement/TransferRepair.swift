@@ -1,0 +1,137 @@
+import ClearingModel
+import Client
+import Wire
+
+/// Gives the ledger back the deposits and withdrawals that it has lost. The central bank's books are right.
+///
+/// ```
+///   send every transfer again ──▶ read the positions ──▶ central bank: does `prefunded` equal the transfers?
+///               ▲                                                      │ no
+///               └───────────────────── a correction ◀──────────────────┘
+/// ```
+/// A transfer that is done never gets another id. Afterwards its id is *final*: the ledger has decided it, or never
+/// will. So no late copy can change a position any more. If the position is still wrong, the reason does not matter:
+/// the day is over or forgotten, a copy was rejected, or a refused transfer was accepted.
+///
+/// A correction is a transfer that moves nothing at the central bank. It is made only while all ids of the participant
+/// are final, and its own is not. So two agents never make two.
+struct TransferRepair: Sendable {
+    private static let batch = 1_024
+
+    let epoch: Epoch
+    private let settled: WindowID
+    /// The difference must include this window.
+    private(set) var window: WindowID
+    /// The shards that have not said yet in which window they began the epoch.
+    private var shards: [ShardID]
+    private var hasVisited = false
+    /// The last one is sent first.
+    private var unsent: [CentralBank.Transfer] = []
+    private var replies: [(transfer: CentralBank.Transfer, result: RecordResult)] = []
+    private var unread: [ParticipantID] = []
+    /// They were read after all `replies`.
+    private var positions: [PositionReply] = []
+    private var final: Set<TransactionID> = []
+    /// The participants whose positions are right.
+    private var equal: Set<UInt32> = []
+
+    init(_ directory: WindowReply, shards: Int) {
+        (epoch, settled, window) = (directory.epoch, directory.windows.settled, directory.windows.settled.next)
+        self.shards = (1...UInt16(shards)).map { ShardID($0) }
+    }
+
+    var step: SettlementAgent.Step {
+        guard hasVisited else { return .visit(window) }
+        if let shard = shards.last { return .report(ReportRequest(shard: shard, window: .zero)) }
+        if !unsent.isEmpty { return .submit(unsent.suffix(Self.batch).reversed().map(\.repetition)) }
+        return unread.last.map { .position($0) } ?? .visit(window)
+    }
+
+    mutating func received(_ status: ReportReply) {
+        shards.removeLast()
+        window = max(window, status.epochWindow)
+    }
+
+    mutating func received(_ result: RecordResult, of id: TransactionID) {
+        guard let index = unsent.lastIndex(where: { $0.record.id == id }) else {
+            preconditionFailure("it was not sent")
+        }
+        replies.append((unsent.remove(at: index), result))
+    }
+
+    mutating func received(_ position: PositionReply) {
+        unread.removeLast()
+        positions.append(position)
+    }
+
+    /// Brings the replies to the central bank, and fetches what is left to do. If nothing is, the bank notes it.
+    mutating func visit(
+        _ bank: inout CentralBank, as agent: ParticipantID, on today: BusinessDay, at time: WallTime
+    ) throws(CentralBank.Refusal) -> SettlementAgent.Obstacle? {
+        var obstacle: SettlementAgent.Obstacle?
+        // The ledger's clock may be ahead of the agent's.
+        var days: [ParticipantID: BusinessDay] = [:]
+        for (transfer, result) in replies {
+            let id = transfer.record.id
+            if result.decision?.outcome == .dayClosed { days[id.debtor] = max(days[id.debtor] ?? today, id.day.next) }
+            obstacle = try take(result, of: transfer, &bank, on: days[id.debtor] ?? today) ?? obstacle
+        }
+        let (busy, prefunded) = (Set(unfinished(bank).map(\.participant)), bank.prefunded)
+        for position in positions where !busy.contains(position.participant.rawValue) {
+            let owner = position.participant
+            let missing = prefunded[owner, default: 0] - position.prefunded
+            if missing == 0 {
+                equal.insert(owner.rawValue)
+            } else {
+                bank.correct(missing, of: owner, by: agent, on: days[owner] ?? today, at: time)
+            }
+        }
+        (replies, positions, unsent) = ([], [], unfinished(bank).reversed())
+        unread = Set(bank.transfers.map(\.participant)).subtracting(equal).sorted().map { ParticipantID($0) }
+        if unread.isEmpty, shards.isEmpty {
+            bank.agreed = .init(epoch: epoch, window: max(window, bank.lastWindow.next), settled: settled)
+        }
+        hasVisited = true
+        return obstacle
+    }
+
+    private func unfinished(_ bank: CentralBank) -> [CentralBank.Transfer] {
+        bank.transfers.filter { !equal.contains($0.participant) && !final.contains($0.record.id) }
+    }
+
+    private mutating func take(
+        _ result: RecordResult, of transfer: CentralBank.Transfer, _ bank: inout CentralBank, on day: BusinessDay
+    ) throws(CentralBank.Refusal) -> SettlementAgent.Obstacle? {
+        let (id, outcome) = (transfer.record.id, result.decision?.outcome)
+        guard result == .expired || result == .refused(.chooseAnotherSequence) || outcome ?? .dayNotOpen != .dayNotOpen
+        else { return .transfer(id.debtor, result) }
+        final.insert(id)
+        // What a withdrawal without cover leaves missing becomes due when its window closes.
+        if transfer.isWithdrawal, outcome == .accepted { window = max(window, result.decision?.window ?? window) }
+        if transfer.state == .open {
+            switch try bank.received(result, of: transfer, today: day) {
+            case .ended, .moved: break
+            // Nobody knows whether it was booked. The money stays where it is, and a correction does the rest.
+            case .open, .expired: try bank.end(transfer.number, isAccepted: !transfer.isWithdrawal)
+            }
+        } else if transfer.isCorrection, outcome != .accepted, result != .expired {
+            bank.transfers.removeAll { $0 == transfer }
+            if outcome?.isKept == true { return .transfer(id.debtor, result) }
+        }
+        return nil
+    }
+}
+
+extension CentralBank.Transfer {
+    /// A refused transfer must never be booked, so its id is voided.
+    fileprivate var repetition: Instruction { state == .refused ? .queryOrVoid(record.id) : record }
+}
+
+extension RecordResult {
+    fileprivate var decision: Decision? {
+        switch self {
+        case .decided(let decision), .conflict(let decision): decision
+        case .refused, .unknown, .expired: nil
+        }
+    }
+}

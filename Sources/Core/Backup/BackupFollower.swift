@@ -1,0 +1,264 @@
+import ClearingModel
+import LogStore
+import Wire
+
+/// The steps of `suanpan backup` (docs/internals/decisions/0038-backup.md). Each shard has one request for entries
+/// under way, and one for a base.
+///
+/// ```
+///   tick ──▶ calls ──▶ heard ──▶ calls … until every shard is current ──▶ one log file
+/// ```
+/// Call `tick` once a second. After it, and after each `heard`, send what `calls` returns.
+package final class BackupFollower {
+    package struct Call: Sendable {
+        package let request: BackupRequest
+        package let node: TopologyNode
+        fileprivate let sentAt: MonotonicTime
+    }
+
+    /// Requests go out one after the other, until the work is done or has failed. Then they wait for the next tick.
+    enum Lane { case due, asked, resting }
+
+    /// What the follower knows about a shard.
+    final class Track {
+        /// It includes the pieces that are not written yet.
+        var history: History
+        var (entries, files) = (Lane.due, Lane.due)
+        /// Counts the replicas that were given up, for entries and for bases.
+        var turns = (entries: 0, files: 0)
+        /// The nodes that have not helped since the last progress, and those of them that no longer have the entries.
+        var misses = (all: 0, expired: 0)
+        /// How many pieces go if the cluster turns out to have lost the last one.
+        var stepBack = 1
+        /// Whether the history cannot be continued, and must begin anew with a base.
+        var isCutOff = false
+        var download: Download?
+        /// The ledger time at which a node has last offered a base.
+        var offeredAt = WallTime.zero
+        /// When the cluster had no more than `history` has, and than the files have.
+        var currentAt: MonotonicTime?
+        var savedAt: MonotonicTime
+        var suspicion: BackupError?
+        var problem: BackupError?
+
+        init(_ history: History, now: MonotonicTime) { (self.history, savedAt) = (history, now) }
+    }
+
+    /// With so many bytes or pieces a log file is written at once.
+    private static let (fileBytes, filePieces) = (64 << 20, 4_096)
+
+    let files: any BackupFiles
+    package private(set) var map: ClusterMap?
+    var bases: [StoredBase]
+    private(set) var tracks: [Track] = []
+    var random: SeededRandom
+    let baseInterval: MonotonicTime.Span
+    /// For each shard, the first entry that the last pruning has kept, and the log files that it has still to look at.
+    var pruning: (first: [LogIndex], names: ArraySlice<String>) = ([], [])
+    /// The files that could not be read at the start.
+    package let skipped: [BackupError]
+    package private(set) var writtenBytes: UInt64 = 0
+    private let seeds: [TopologyNode]
+    private let writer: UInt64
+    private var number: UInt64
+    private var unwritten: [(piece: Piece, bytes: Slab)] = []
+    /// The last write that has failed in this second.
+    var diskProblem: BackupError?
+
+    /// - Parameters:
+    ///   - nodes: some nodes of the cluster. Their map names the others.
+    ///   - seed: random.
+    ///   - baseInterval: how often it looks for a newer checkpoint, in ledger time.
+    package init(
+        _ files: any BackupFiles, cluster: ClusterID, nodes: [TopologyNode], seed: UInt64,
+        baseInterval: MonotonicTime.Span = .seconds(86_400), now: MonotonicTime
+    ) throws(BackupError) {
+        let store = try Store(files, cluster: cluster)
+        if store.map == nil, let problem = store.problems.first { throw problem }
+        (self.files, seeds, self.baseInterval, random) = (files, nodes, baseInterval, SeededRandom(seed: seed))
+        (map, bases, skipped, number, writer) = (store.map, store.bases, store.problems, store.lastNumber, seed)
+        tracks = (map == nil ? [.directory] : store.shards).map {
+            Track(store.history(of: $0) ?? History(of: $0), now: now)
+        }
+        for track in tracks {
+            track.offeredAt = track.history.bases(among: bases).first?.base.through.ledgerTime ?? .zero
+        }
+    }
+
+    // MARK: What it shows
+
+    /// A restore would lose at most what was decided in this time. Until the backup is complete, it counts from the
+    /// start of the process.
+    package func lag(now: MonotonicTime) -> MonotonicTime.Span { tracks.map { now - $0.savedAt }.max() ?? .zero }
+
+    /// Where the history of each shard ends; `nil` while something is not written.
+    package var ends: [LogEnd]? {
+        let isSaved = unwritten.isEmpty && tracks.allSatisfy { $0.savedAt == $0.currentAt }
+        return isSaved ? tracks.map(\.history.end) : nil
+    }
+
+    /// Why the backup falls behind. It goes on by itself when the cause is gone.
+    package var problem: BackupError? { diskProblem ?? tracks.lazy.compactMap(\.problem).first }
+
+    // MARK: Inputs
+
+    package func tick() {
+        diskProblem = nil
+        flush()
+        attempt { () throws(BackupError) in try prune(isWritten: unwritten.isEmpty) }
+        for track in tracks {
+            if track.entries == .resting { track.entries = .due }
+            if track.files == .resting { track.files = .due }
+        }
+    }
+
+    package func calls(now: MonotonicTime) -> [Call] {
+        var calls: [Call] = []
+        for track in tracks where diskProblem == nil {
+            func ask(_ part: BackupPart, turn: Int) -> Lane {
+                let (shard, nodes) = (track.history.shard, nodes(for: track))
+                let node = nodes[turn % nodes.count]
+                let request = BackupRequest(to: node.id, shard: shard, mapNumber: map?.number ?? 0, part: part)
+                calls.append(Call(request: request, node: node, sentAt: now))
+                return .asked
+            }
+            if track.entries == .due, !track.isCutOff {
+                track.entries = ask(.entries(after: track.history.end.index), turn: track.turns.entries)
+            }
+            if track.files == .due, map != nil {
+                track.files = nextFile(of: track).map { ask($0, turn: track.turns.files) } ?? .resting
+            }
+        }
+        return calls
+    }
+
+    /// - Parameter reply: `nil` = none has come.
+    package func heard(_ call: Call, _ reply: BackupReply?) {
+        let track = tracks[Int(call.request.shard.rawValue)]
+        let doubt = reply.flatMap { self.doubt(about: $0, of: call.node.id) }
+        let reply = doubt == nil ? reply : nil
+        let isMap = reply?.mapNumber ?? 0 > call.request.mapNumber
+        if isMap, let new = reply.flatMap({ ClusterMap(slab: $0.bytes) }) { take(new, now: call.sentAt) }
+        guard case .entries(let index) = call.request.part else {
+            return track.files = isMap || takeFile(reply, for: track) ? .due : .resting
+        }
+        track.entries = .due
+        // A base may have begun the history anew.
+        if isMap || index != track.history.end.index { return }
+        if let reply { take(reply, for: track, call) } else { miss(track, doubt) }
+        let isLarge =
+            unwritten.count >= Self.filePieces || unwritten.reduce(0) { $0 + $1.bytes.count } >= Self.fileBytes
+        if isLarge || tracks.allSatisfy({ $0.entries == .resting }) { flush() }
+    }
+
+    // MARK: Entries
+
+    /// The preferred leader has the most work, so it comes last of the replicas. The map may be old.
+    private func nodes(for track: Track) -> [TopologyNode] {
+        let known = map?.topology.nodes ?? []
+        let all = known + seeds.filter { seed in !known.contains { $0.id == seed.id } }
+        let wanted = map?.wanted(track.history.shard) ?? []
+        return wanted.reversed().compactMap { map?.topology.node($0) } + all.filter { !wanted.contains($0.id) }
+    }
+
+    private func doubt(about reply: BackupReply, of node: NodeID) -> BackupError? {
+        guard let map else { return nil }
+        if reply.founding != map.founding { return .otherFounding(node) }
+        return ClusterMap.epoch(of: reply.mapNumber) < map.epoch ? .copiedBack(node) : nil
+    }
+
+    private func take(_ new: ClusterMap, now: MonotonicTime) {
+        guard new.number > map?.number ?? 0, attempt({ () throws(BackupError) in try files.save(new) }) else { return }
+        map = new
+        tracks += new.topology.placements.dropFirst(tracks.count).map { Track(History(of: $0.shard), now: now) }
+    }
+
+    private func take(_ reply: BackupReply, for track: Track, _ call: Call) {
+        let (end, applied) = (track.history.end, reply.applied)
+        if applied.index < end.index || !reply.previous.agrees(with: end) {
+            if applied.term.epoch > end.term.epoch { return stepBack(track, to: applied.index) }
+            let isWrong = applied.index >= end.index || applied.term > end.term || reply.isCurrent
+            return miss(track, isWrong ? .copiedBack(call.node.id) : nil)
+        }
+        let isLinked = reply.previous.term > .zero || end.term == .zero
+        guard isLinked, reply.bytes.count > 0 || applied.index == end.index else {
+            if reply.isCurrent { track.misses.expired += 1 }
+            return miss(track, nil)
+        }
+        if end.term == .zero, end.index > .zero { track.history.start = reply.previous }
+        let before = track.history.end
+        guard let last = try? Piece.scan(reply.bytes, after: before, term: reply.term) else { return miss(track, nil) }
+        if last != before {
+            let piece = Piece(
+                before: before, end: last, length: UInt32(reply.bytes.count), checksum: reply.bytes.checksum)
+            track.history.pieces.append(piece)
+            unwritten.append((piece, reply.bytes))
+        } else if !reply.isCurrent {
+            return miss(track, nil)
+        }
+        (track.misses, track.stepBack, track.suspicion, track.problem) = ((0, 0), 1, nil, nil)
+        guard last.index == applied.index, reply.isCurrent else { return }
+        (track.entries, track.currentAt) = (.resting, call.sentAt)
+    }
+
+    /// The cluster has lost the end of the history, and has begun another epoch.
+    private func stepBack(_ track: Track, to index: LogIndex) {
+        let count = track.history.pieces.count
+        guard count > 0 else { return cutOff(track) }
+        let kept = min(max(count - track.stepBack, 0), track.history.position(of: index.next))
+        track.history.pieces.removeSubrange(kept...)
+        track.stepBack = min(2 * track.stepBack, count)
+    }
+
+    private func cutOff(_ track: Track) {
+        track.isCutOff = true
+        if track.files == .resting { track.files = .due }
+    }
+
+    /// Goes on with the next node. When all were tried, it waits for the next tick.
+    private func miss(_ track: Track, _ suspicion: BackupError?) {
+        track.turns.entries += 1
+        track.misses.all += 1
+        track.suspicion = suspicion ?? track.suspicion
+        guard track.misses.all >= nodes(for: track).count else { return }
+        let shard = track.history.shard
+        if track.misses.expired > (map?.wanted(shard).count ?? 0) / 2 {
+            cutOff(track)
+        } else {
+            track.problem = track.suspicion ?? .unreachable(shard)
+        }
+        (track.entries, track.misses, track.suspicion) = (.resting, (0, 0), nil)
+    }
+
+    // MARK: Writing
+
+    /// Returns whether the work has succeeded. Otherwise nothing is fetched until the next tick.
+    @discardableResult
+    func attempt(_ work: () throws(BackupError) -> Void) -> Bool {
+        do { try work() } catch {
+            diskProblem = error
+            return false
+        }
+        return true
+    }
+
+    /// Writes the entries that have arrived.
+    package func flush() {
+        guard let map else { return }
+        if !unwritten.isEmpty {
+            let shards = Set(unwritten.map(\.piece.end.shard))
+            let idle = tracks.map(\.history.end).filter { !shards.contains($0.shard) }.map {
+                Piece(before: $0, end: $0)
+            }
+            let bytes = [Envelope.bytes(Pieces(all: unwritten.map(\.piece) + idle), of: map)] + unwritten.map(\.bytes)
+            number += 1
+            guard attempt({ () throws(BackupError) in try files.write(bytes, as: Name.log(number, writer: writer)) })
+            else { return }
+            writtenBytes += UInt64(bytes.reduce(0) { $0 + $1.count })
+            unwritten = []
+        }
+        for track in tracks where !track.history.bases(among: bases).isEmpty {
+            track.savedAt = track.currentAt ?? track.savedAt
+        }
+    }
+}

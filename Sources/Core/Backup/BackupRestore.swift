@@ -1,0 +1,121 @@
+import ClearingModel
+import Growth
+import LogStore
+import Wire
+
+/// The step `.restore` of a `Recovery`: gives one replica what a backup has more. The node says what it wants next.
+///
+/// ```
+///   checkpoint, if the replica is behind it ──▶ entries ──▶ older entries of the kept days ──▶ runs ──▶ done
+/// ```
+package struct BackupRestore {
+    package enum Step {
+        /// Send this to its node, and call `heard`.
+        case send(RestoreRequest)
+        case done
+        case failed(BackupError)
+    }
+
+    /// A node replies within a second, so this many replies without progress take two minutes.
+    private static let patience = 120
+
+    package private(set) var step: Step
+    /// How far the replica has got.
+    package private(set) var applied = LogIndex.zero
+    private let store: Store
+    private let history: History
+    private let base: StoredBase
+    private let cluster: ClusterID
+    private let first: RestoreRequest
+    private var checkpoint: LoadedCheckpoint?
+    private var idleReplies = 0
+    /// How often the node has begun each file. It begins anew when it could not write.
+    private var beginnings: [BackupPart: Int] = [:]
+
+    /// - Parameter epoch: that of the recovery's plan.
+    package init(_ source: Recovery.Source, epoch: Epoch, from backup: VerifiedBackup) {
+        (store, cluster) = (backup.store, backup.content.map.topology.cluster)
+        history = store.history(of: source.shard)!
+        base = history.bases(among: store.bases)[0]
+        // The replica that has offered the base may have lacked entries of the kept days.
+        var offered = base.base
+        offered.first = min(offered.first, history.start.index.next)
+        first = RestoreRequest(to: source.node, epoch: epoch, end: history.end, base: offered)
+        step = .send(first)
+    }
+
+    /// - Parameter reply: `nil` = none has come. Pause for a second before the next request.
+    package mutating func heard(_ reply: RestoreReply?) {
+        do { step = try next(after: reply) } catch { step = .failed(error) }
+    }
+
+    private mutating func next(after reply: RestoreReply?) throws(BackupError) -> Step {
+        let stalled = BackupError.stalled(history.shard, first.node)
+        guard let reply, reply.isDone || reply.wanted != .base else {
+            idleReplies += 1
+            guard idleReplies < Self.patience else { throw stalled }
+            return .send(first)
+        }
+        (idleReplies, applied) = (0, reply.applied.index)
+        var request = first
+        request.part = reply.wanted
+        switch reply.wanted {
+        case .checkpoint(_, offset: 0), .run(_, offset: 0):
+            beginnings[reply.wanted, default: 0] += 1
+            guard beginnings[reply.wanted, default: 0] <= 8 else { throw stalled }
+        default: break
+        }
+        switch reply.wanted {
+        case .base:
+            guard applied == history.end.index, reply.applied.agrees(with: history.end) else { throw conflict }
+            return .done
+        case .checkpoint(_, let offset): request.bytes = try chunk(at: offset)
+        case .entries(let index):
+            (request.term, request.bytes) = try entries(after: index, at: index == applied ? reply.applied : nil)
+        case .run(let name, let offset):
+            request.bytes = try store.files.read(Name.run(name), offset: offset, count: BackupPart.chunkBytes)
+        }
+        return .send(request)
+    }
+
+    private var conflict: BackupError { .conflict(history.shard, first.node) }
+
+    private mutating func chunk(at offset: Int) throws(BackupError) -> Slab {
+        if checkpoint == nil { checkpoint = try store.checkpoint(of: base, cluster: cluster) }
+        let (info, state, index) = (checkpoint!.info, checkpoint!.state, checkpoint!.index)
+        let rest = offset < state.count ? state.bytes[offset...] : index.bytes.dropFirst(offset - state.count)
+        let bytes = UnsafeRawBufferPointer(rebasing: rest.prefix(BackupPart.chunkBytes))
+        var writer = WireWriter()
+        SnapshotChunk(
+            shard: info.shard, id: 0,
+            head: SnapshotHead(index: info.index, term: info.term, membership: info.membership),
+            stateBytes: UInt64(state.count), indexBytes: UInt64(index.count), checksum: crc32c(bytes),
+            offset: UInt64(offset)
+        ).encode(into: &writer)
+        writer.raw(bytes)
+        return Slab(writer.bytes)
+    }
+
+    /// As many entries of one term as fit in a frame.
+    ///
+    /// - Parameter own: the node's entry at `index`, which must be the backup's.
+    private func entries(after index: LogIndex, at own: LogEnd?) throws(BackupError) -> (Term, Slab) {
+        guard history.start.index <= index, index < history.end.index else { throw conflict }
+        let pieces = history.pieces[history.position(of: index.next)...]
+        let piece = pieces[pieces.startIndex]
+        let bytes = try store.bytes(of: piece)
+        var (mark, skipped) = (piece.before, 0)
+        _ = try? Piece.scan(bytes, after: piece.before, term: piece.end.term) { entry, _, payload in
+            if entry.index <= index { (mark, skipped) = (entry, skipped + 8 + payload.count) }
+        }
+        guard own?.agrees(with: mark) ?? true else { throw conflict }
+        var builder = SlabBuilder(capacity: max(bytes.count, BackupPart.chunkBytes))
+        withExtendedLifetime(bytes) { builder.append(UnsafeRawBufferPointer(rebasing: bytes.bytes[skipped...])) }
+        for next in pieces.dropFirst() {
+            guard next.end.term == piece.end.term, next.length <= builder.room else { break }
+            let more = try store.bytes(of: next)
+            withExtendedLifetime(more) { builder.append(more.bytes) }
+        }
+        return (piece.end.term, builder.seal())
+    }
+}

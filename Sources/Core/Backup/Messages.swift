@@ -1,0 +1,227 @@
+import ClearingModel
+import LogStore
+import Wire
+
+/// From where a shard can be restored (docs/reference/backup.md).
+package struct BackupBase: WireStruct, Hashable {
+    /// So many runs fit in a frame beside the largest entry. They are the ids of a month at 50,000 payments a second.
+    package static let maximumRuns = 2_000
+
+    /// What the node had applied when it named the runs. Older runs had expired by then, so a restore must get this
+    /// far.
+    package var through: LogEnd
+    /// 0 = the log is there from its beginning.
+    package var checkpoint: LogIndex
+    /// The first entry that the kept days need.
+    package var first: LogIndex
+    package var runs: [RunName]
+
+    package init(through: LogEnd, checkpoint: LogIndex = .zero, first: LogIndex = LogIndex(1), runs: [RunName] = []) {
+        (self.through, self.checkpoint, self.first, self.runs) = (through, checkpoint, first, runs)
+    }
+
+    package static let blank = BackupBase(through: .blank)
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&through)
+        try coder.field(&checkpoint)
+        try coder.field(&first)
+        try coder.check(
+            checkpoint <= through.index && first > .zero && first.previous <= checkpoint, "base", first.rawValue)
+        try coder.list(&runs, "runs of a base", atMost: Self.maximumRuns)
+    }
+}
+
+/// What a backup wants from a node, or a node from a restore.
+package enum BackupPart: WireValue, Hashable {
+    /// The bytes of a checkpoint or a run in one frame.
+    package static let chunkBytes = 1 << 20
+
+    case base
+    case entries(after: LogIndex)
+    case checkpoint(LogIndex, offset: Int)
+    case run(RunName, offset: Int)
+
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .base: writer.u8(0)
+        case .entries(let index):
+            writer.u8(1)
+            writer.id(index)
+        case .checkpoint(let index, let offset):
+            writer.u8(2)
+            writer.id(index)
+            writer.u64(UInt64(offset))
+        case .run(let name, let offset):
+            writer.u8(3)
+            name.encode(into: &writer)
+            writer.u64(UInt64(offset))
+        }
+    }
+
+    package init(decoding reader: inout WireReader) throws(WireError) {
+        func number() throws(WireError) -> Int {
+            var value = 0
+            try reader.count(&value, as: UInt64.self, "index or offset", atMost: 1 << 60)
+            return value
+        }
+        switch try reader.u8() {
+        case 0: self = .base
+        case 1: self = .entries(after: LogIndex(UInt64(try number())))
+        case 2: self = .checkpoint(LogIndex(UInt64(try number())), offset: try number())
+        case 3: self = .run(try RunName(decoding: &reader), offset: try number())
+        case let tag: throw .invalid(field: "part of a backup", value: UInt64(tag))
+        }
+    }
+}
+
+/// The last field of a message: bytes up to the end of the frame.
+private struct Rest: WireValue {
+    var slab: Slab
+
+    init(_ slab: Slab) { self.slab = slab }
+    func encode(into writer: inout WireWriter) { writer.raw(slab.bytes) }
+    init(decoding reader: inout WireReader) throws(WireError) { slab = Slab(copying: try reader.raw(reader.left)) }
+}
+
+extension FieldCoder {
+    fileprivate mutating func rest(_ slab: inout Slab) throws(WireError) {
+        var rest = Rest(slab)
+        try field(&rest)
+        slab = rest.slab
+    }
+}
+
+extension WireValue {
+    /// The value's bytes.
+    package var slab: Slab {
+        var writer = WireWriter()
+        encode(into: &writer)
+        return Slab(writer.bytes)
+    }
+
+    /// `nil` if the bytes are no such value.
+    init?(slab: Slab) {
+        guard let value = withExtendedLifetime(slab, { try? Self.decode(slab.bytes) }) else { return nil }
+        self = value
+    }
+}
+
+/// Reads a part of a shard from any replica.
+package struct BackupRequest: Request, Hashable {
+    package typealias Reply = BackupReply
+    package static let frameType = FrameType.backup
+
+    package var node: NodeID
+    package var shard: ShardID
+    /// That of the backup's map; 0 = it has none.
+    package var mapNumber: UInt64
+    package var part: BackupPart
+
+    package init(to node: NodeID, shard: ShardID, mapNumber: UInt64, part: BackupPart) {
+        (self.node, self.shard, self.mapNumber, self.part) = (node, shard, mapNumber, part)
+    }
+
+    package var senders: Senders { .backups }
+    package func target(_ slots: SlotMap) -> RequestTarget { .node(node) }
+
+    package static let blank = BackupRequest(to: .zero, shard: .directory, mapNumber: 0, part: .base)
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&node)
+        try coder.field(&shard)
+        try coder.field(&mapNumber)
+        try coder.field(&part)
+    }
+}
+
+package struct BackupReply: ClientMessage {
+    package static let frameType = FrameType.backupReply
+
+    package var founding: UInt64
+    package var mapNumber: UInt64
+    package var applied = LogEnd.blank
+    /// Whether the replica has a leader, and has caught up with it.
+    package var isCurrent = false
+    /// For entries: the one before them. Its term is 0 if the replica does not know it.
+    package var previous = LogEnd.blank
+    /// That of all the entries.
+    package var term = Term.zero
+    /// The node's map if that is newer than the backup's. Otherwise the part, as the files have it; none = the node
+    /// does not have it.
+    package var bytes = Slab.empty
+
+    package init(founding: UInt64, mapNumber: UInt64) { (self.founding, self.mapNumber) = (founding, mapNumber) }
+
+    package static let blank = BackupReply(founding: 0, mapNumber: 0)
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&founding)
+        try coder.field(&mapNumber)
+        try coder.field(&applied)
+        try coder.field(&isCurrent, "current replica")
+        try coder.field(&previous)
+        try coder.field(&term)
+        try coder.rest(&bytes)
+    }
+}
+
+/// Gives a replica that waits for its recovery a part of a backup. `.base` has no bytes, and may come at any time.
+package struct RestoreRequest: Request {
+    package typealias Reply = RestoreReply
+    package static let frameType = FrameType.restore
+
+    package var node: NodeID
+    /// That of the recovery.
+    package var epoch: Epoch
+    /// Where the backup ends.
+    package var end: LogEnd
+    package var base: BackupBase
+    package var part = BackupPart.base
+    /// That of all the entries.
+    package var term = Term.zero
+    /// Entries and runs are as in the files. A checkpoint comes in `SnapshotChunk`s.
+    package var bytes = Slab.empty
+
+    package init(to node: NodeID, epoch: Epoch, end: LogEnd, base: BackupBase) {
+        (self.node, self.epoch, self.end, self.base) = (node, epoch, end, base)
+    }
+
+    package var senders: Senders { .operators }
+    package func target(_ slots: SlotMap) -> RequestTarget { .node(node) }
+
+    package static let blank = RestoreRequest(to: .zero, epoch: .zero, end: .blank, base: .blank)
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&node)
+        try coder.field(&epoch)
+        try coder.field(&end)
+        try coder.field(&base)
+        try coder.field(&part)
+        try coder.field(&term)
+        try coder.rest(&bytes)
+    }
+}
+
+/// It comes when the replica wants more, and at the latest after a second.
+package struct RestoreReply: ClientMessage, Hashable {
+    package static let frameType = FrameType.restoreReply
+
+    package var applied: LogEnd
+    /// Whether the replica has everything, durably.
+    package var isDone: Bool
+    /// `.base` = nothing yet.
+    package var wanted: BackupPart
+
+    package init(applied: LogEnd, isDone: Bool = false, wanted: BackupPart = .base) {
+        (self.applied, self.isDone, self.wanted) = (applied, isDone, wanted)
+    }
+
+    package static let blank = RestoreReply(applied: .blank)
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&applied)
+        try coder.field(&isDone, "restored")
+        try coder.field(&wanted)
+    }
+}

@@ -1,0 +1,219 @@
+import ClearingModel
+import Growth
+import Ledger
+import LogStore
+import Raft
+import Wire
+
+/// What the heads of a backup's files say (docs/reference/backup.md). It needs about 300 bytes for each piece.
+struct Store {
+    let files: any BackupFiles
+    /// The newest one.
+    private(set) var map: ClusterMap?
+    /// Those whose files are there.
+    private(set) var bases: [StoredBase] = []
+    /// The files that were left out, and why.
+    private(set) var problems: [BackupError] = []
+    private(set) var lastNumber: UInt64 = 0
+    private var histories: [ShardID: History] = [:]
+    /// The first file that goes on from the start of each history.
+    private var firstFiles: [ShardID: String] = [:]
+
+    /// - Parameter cluster: the one that the files must belong to; `nil` = that of the newest map.
+    init(_ files: any BackupFiles, cluster: ClusterID?) throws(BackupError) {
+        self.files = files
+        let names = try files.names().sorted()
+        for name in names.reversed() where Name.numbers(in: name, of: "map") != nil {
+            guard let file: Envelope<ClusterMap> = read(name) else { continue }
+            if cluster ?? file.cluster == file.cluster {
+                map = map ?? file.head
+            } else {
+                problems.append(.foreign(name))
+            }
+        }
+        let present = Set(names)
+        for name in names where Name.numbers(in: name, of: "base") != nil {
+            guard let base = (read(name) as Envelope<BackupBase>?)?.head else { continue }
+            let missing = ([Name.checkpoint(of: name)] + base.runs.map(Name.run)).filter { !present.contains($0) }
+            problems += missing.map { .missing($0, neededBy: name) }
+            if missing.isEmpty { bases.append((name, base)) }
+        }
+        readLogs(names)
+    }
+
+    private mutating func read<Head>(_ name: String) -> Envelope<Head>? {
+        do { return try Envelope(name, in: files, of: map) } catch { problems.append(error) }
+        return nil
+    }
+
+    private mutating func readLogs(_ names: [String]) {
+        var tips: [ShardID: Piece] = [:]
+        var pieces: [LogEnd: Piece] = [:]
+        /// The first file that names a mark for which it knows no piece.
+        var claims: [LogEnd: String] = [:]
+        for name in names {
+            guard let number = Name.numbers(in: name, of: "log")?[0] else { continue }
+            guard let file: Envelope<Pieces> = read(name) else { continue }
+            lastNumber = max(lastNumber, number)
+            var offset = file.end
+            for var piece in file.head.all {
+                (piece.file, piece.offset) = (name, offset)
+                offset += Int(piece.length)
+                if tips[piece.end.shard]?.end.isBehind(piece.end) ?? true { tips[piece.end.shard] = piece }
+                if pieces[piece.before] == nil, claims[piece.before] == nil { claims[piece.before] = name }
+                if !piece.isEmpty { pieces[piece.end] = piece }
+            }
+        }
+        for shard in shards {
+            guard var history = tips[shard].map({ History(start: $0.end) }) else { continue }
+            while let piece = pieces[history.start] {
+                history.pieces.append(piece)
+                history.start = piece.before
+            }
+            history.pieces.reverse()
+            (histories[shard], firstFiles[shard]) = (history, claims[history.start])
+        }
+    }
+
+    var shards: [ShardID] { map?.topology.placements.map(\.shard) ?? [] }
+    func history(of shard: ShardID) -> History? { histories[shard] }
+
+    func bytes(of piece: Piece) throws(BackupError) -> Slab {
+        let slab = try files.read(piece.file, offset: piece.offset, count: Int(piece.length))
+        guard slab.count == piece.length, slab.checksum == piece.checksum else { throw .damaged(piece.file) }
+        return slab
+    }
+
+    func checkpoint(of stored: StoredBase, cluster: ClusterID) throws(BackupError) -> LoadedCheckpoint {
+        let (name, base) = (Name.checkpoint(of: stored.name), stored.base)
+        let file = try files.read(name, offset: 0, count: .max)
+        guard let loaded = LoadedCheckpoint(file, cluster: cluster, shard: base.through.shard, index: base.checkpoint)
+        else { throw .damaged(name) }
+        return loaded
+    }
+}
+
+/// A backup of which every byte that a restore may need was read and checked. Only this can be restored.
+package struct VerifiedBackup {
+    package struct Problems: Error, Hashable, Sendable, CustomStringConvertible {
+        package let all: [BackupError]
+
+        package var description: String {
+            let more = all.count > 10 ? ["and \(all.count - 10) more"] : []
+            return (["the backup cannot be used:"] + all.prefix(10).map(\.description) + more).joined(separator: "\n  ")
+        }
+    }
+
+    package struct Shard: Hashable, Sendable {
+        package let end: LogEnd
+        /// A restore begins with it; 0 = with the first entry.
+        package let checkpoint: LogIndex
+        package var entries = 0
+        package var records = 0
+        package var bytes = 0
+    }
+
+    let store: Store
+    /// The newest one, with the highest incarnations that any log names.
+    private var map: ClusterMap
+    package private(set) var shards: [Shard] = []
+    private var problems: [BackupError]
+    /// The runs that were checked, with the digest at their start.
+    private var runs: [RunName: UInt64] = [:]
+
+    package var content: Recovery.Backup { Recovery.Backup(map: map, ends: shards.map(\.end)) }
+
+    package init(_ files: any BackupFiles, cluster: ClusterID? = nil) throws(Problems) {
+        do { store = try Store(files, cluster: cluster) } catch { throw Problems(all: [error]) }
+        problems = store.problems
+        guard let newest = store.map else { throw Problems(all: problems.isEmpty ? [.noMap] : problems) }
+        map = newest
+        for shard in store.shards { attempt { (backup) throws(BackupError) in try backup.check(shard) } }
+        guard problems.isEmpty else { throw Problems(all: problems) }
+    }
+
+    private mutating func attempt(_ check: (inout Self) throws(BackupError) -> Void) {
+        do { try check(&self) } catch { if !problems.contains(error) { problems.append(error) } }
+    }
+
+    private mutating func note(_ membership: Membership) {
+        for replica in membership.members where replica.incarnation > map.incarnation(of: replica.node) {
+            map.give(replica)
+        }
+    }
+
+    private mutating func check(_ id: ShardID) throws(BackupError) {
+        guard let history = store.history(of: id) else { throw .unfinished(id) }
+        guard history.end.term.epoch <= map.epoch else { throw .noMap }
+        let bases = history.bases(among: store.bases)
+        guard let newest = bases.first else {
+            throw history.bases(among: store.bases, isHopeful: true).isEmpty ? store.gap(in: id) : .unfinished(id)
+        }
+        var shard = Shard(end: history.end, checkpoint: newest.base.checkpoint)
+        var next: Ordinal?
+        for piece in history.pieces {
+            attempt { (backup) throws(BackupError) in try backup.check(piece, of: &shard, next: &next) }
+        }
+        for base in bases.dropLast(history.start.index == .zero ? 1 : 0) {
+            attempt { (backup) throws(BackupError) in try backup.check(base, in: history) }
+        }
+        shards.append(shard)
+    }
+
+    /// A node stops for good at an entry that does not continue its log. So none may reach it.
+    private mutating func check(_ piece: Piece, of shard: inout Shard, next: inout Ordinal?) throws(BackupError) {
+        var ordinal = next.take()
+        let bytes = try store.bytes(of: piece)
+        var (isSound, time) = (piece.before.term <= piece.end.term, piece.before.ledgerTime)
+        let end = try? Piece.scan(bytes, after: piece.before, term: piece.end.term) { mark, kind, payload in
+            if kind == .configuration {
+                if let membership = try? Membership.decode(payload) { note(membership) } else { isSound = false }
+            }
+            guard kind == .data else { return }
+            let view = try? EntryView.read(payload, group: mark.shard.isDirectory ? .directory : .clearing)
+            guard let header = view?.header, header.ledgerTime > time,
+                header.firstOrdinal == ordinal ?? header.firstOrdinal
+            else { return isSound = false }
+            (time, ordinal) = (header.ledgerTime, header.firstOrdinal + header.recordCount)
+            shard.records += header.recordCount
+        }
+        guard isSound, end == piece.end else { throw .damaged(piece.file) }
+        next = ordinal
+        shard.entries += piece.end.index - piece.before.index
+        shard.bytes += bytes.count
+    }
+
+    /// The digests lead from the checkpoint's memtables down through all runs.
+    private mutating func check(_ stored: StoredBase, in history: History) throws(BackupError) {
+        let checkpoint = try store.checkpoint(of: stored, cluster: map.topology.cluster)
+        note(checkpoint.info.membership)
+        guard [checkpoint.info.term, .zero].contains(history.term(at: stored.base.checkpoint)) else {
+            throw .damaged(stored.name)
+        }
+        for kind in RunKind.allCases {
+            var (ordinal, digest) = checkpoint.border
+            for (position, name) in stored.base.runs.filter({ $0.kind == kind }).reversed().enumerated() {
+                let (end, start) = (name.ordinals.upperBound, try startDigest(of: name))
+                guard end == ordinal ? name.digest == digest : end > ordinal && position == 0 else {
+                    throw .damaged(stored.name)
+                }
+                (ordinal, digest) = (name.ordinals.lowerBound, start)
+            }
+        }
+    }
+
+    private mutating func startDigest(of name: RunName) throws(BackupError) -> UInt64 {
+        if let digest = runs[name] { return digest }
+        var file = RunFileCheck(name, cluster: map.topology.cluster)
+        while !file.isComplete {
+            let chunk = try store.files.read(Name.run(name), offset: file.offset, count: BackupPart.chunkBytes)
+            guard file.take(chunk) else { throw .damaged(Name.run(name)) }
+        }
+        runs[name] = file.startDigest
+        return file.startDigest
+    }
+}
+
+extension Store {
+    fileprivate func gap(in shard: ShardID) -> BackupError { .gap(shard, before: firstFiles[shard] ?? "") }
+}

@@ -1,0 +1,305 @@
+import ClearingModel
+import Wire
+
+/// The steps of `cluster recover` and of a restore (docs/internals/decisions/0037-loss-epochs.md).
+///
+/// ```
+///   survey ──▶ confirm ──▶ every survivor takes the epoch's map ──▶ choose ──▶ restore ──▶ lead ──▶ done
+/// ```
+/// Nothing is changed before `confirm`. If it is interrupted later, the next recovery begins another epoch.
+package struct Recovery: Sendable {
+    /// What a verified backup has.
+    package struct Backup: Hashable, Sendable {
+        /// Its newest map, with the highest incarnations that any of its logs names.
+        package var map: ClusterMap
+        package var ends: [LogEnd]
+
+        package init(map: ClusterMap, ends: [LogEnd]) { (self.map, self.ends) = (map, ends) }
+    }
+
+    /// From where a shard goes on that has lost its quorum.
+    package struct Source: Hashable, Sendable {
+        package let node: NodeID
+        /// Whatever came later is lost.
+        package let end: LogEnd
+        /// Whether `end` is that of the backup, which has at least as much as the node.
+        package let needsBackup: Bool
+        package let replicasLeft: Int
+
+        package var shard: ShardID { end.shard }
+    }
+
+    package struct Plan: Hashable, Sendable {
+        /// The first map of the new epoch.
+        package let map: ClusterMap
+        package let sources: [Source]
+        /// The disks that must never run again.
+        package let lostDisks: [ReplicaID]
+    }
+
+    /// Only `overtaken` can come after `confirm`.
+    package enum Refusal: Error, Hashable, Sendable {
+        /// These nodes neither reply nor are named as lost. They may have what the others lack, or still decide.
+        case silent([NodeID])
+        /// The node is named as lost, and runs with its data.
+        case running(NodeID)
+        /// The node runs on a disk that was replaced, or that an earlier recovery has given up.
+        case givenUp(NodeID)
+        /// Neither a node nor the backup has a usable replica.
+        case nothingLeft(ShardID)
+        /// Only the backup has the shard, and none of these nodes runs on an empty disk to take it.
+        case noPlace(ShardID, [NodeID])
+        /// The node belongs to another founding than the others, or than the backup.
+        case otherFounding(NodeID)
+        /// The epochs, or the room for losses in the map, are used up.
+        case exhausted
+        /// Another recovery has begun, or a chosen replica was damaged meanwhile. Begin anew.
+        case overtaken
+    }
+
+    package enum Step: Hashable, Sendable {
+        /// Send this to the node, and call `heard`.
+        case send(RecoveryRequest, TopologyNode)
+        /// Wait a moment, and call `resume`.
+        case pause
+        /// Show the plan. To go on, record its epoch at the central bank, and call `confirm`.
+        case confirm(Plan)
+        /// Give the source's node what the backup has more, and call `restored`.
+        case restore(Source, TopologyNode)
+        /// Every shard works in this plan's epoch; `nil` = nothing was lost, and nothing was changed.
+        case done(Plan?)
+        case refused(Refusal)
+    }
+
+    private enum Phase { case surveying, fencing, leading }
+
+    /// An election takes one or two seconds. A shard that has no leader for this long will not get one by itself.
+    package static let outage = MonotonicTime.Span.seconds(6)
+
+    package private(set) var step: Step
+    private var phase = Phase.surveying
+    private let lost: [NodeID]
+    private let backup: Backup?
+    private let isForced: Bool
+    private let recorded: Epoch
+    private let number: UInt64
+    private let began: MonotonicTime
+    private var now: MonotonicTime
+    /// Those of the newest map.
+    private var nodes: [TopologyNode]
+    /// The nodes that this round has asked, and the replies of those that have replied.
+    private var asked: [NodeID] = []
+    private var replies: [RecoveryReply] = []
+    private var plan: Plan?
+    private var sources: [Source] = []
+    private var unrestored: ArraySlice<Source> = []
+
+    /// - Parameters:
+    ///   - nodes: some nodes of the cluster. Their map names the others.
+    ///   - lost: the nodes whose disks are gone. One that runs on an empty disk need not be named.
+    ///   - isForced: whether an epoch begins also if every shard has a leader.
+    ///   - recorded: the epoch that the central bank knows.
+    ///   - number: random.
+    package init(
+        nodes: [TopologyNode], lost: [NodeID], backup: Backup? = nil, isForced: Bool = false, recorded: Epoch,
+        number: UInt64, now: MonotonicTime
+    ) {
+        (self.nodes, self.lost, self.backup, self.isForced) = (nodes, lost, backup, isForced)
+        (self.recorded, self.number, self.now, began, step) = (recorded, number, now, now, .pause)
+        advance()
+    }
+
+    // MARK: Inputs
+
+    /// - Parameter reply: `nil` = none has come.
+    package mutating func heard(_ reply: RecoveryReply?) {
+        guard case .send(let request, _) = step else { preconditionFailure("nothing was sent") }
+        asked.append(request.node)
+        if let reply { replies.append(reply) }
+        advance()
+    }
+
+    package mutating func resume(now: MonotonicTime) {
+        precondition(step == .pause, "there was no pause")
+        self.now = now
+        beginRound(phase)
+    }
+
+    package mutating func confirm() {
+        guard case .confirm(let plan) = step else { preconditionFailure("there is no plan") }
+        self.plan = plan
+        beginRound(.fencing)
+    }
+
+    package mutating func restored() {
+        guard case .restore = step else { preconditionFailure("nothing was to be restored") }
+        unrestored.removeFirst()
+        beginRound(.leading)
+    }
+
+    /// What the last round has found unfinished, for people.
+    package private(set) var waitingFor = "the nodes"
+
+    // MARK: Rounds
+
+    private mutating func beginRound(_ phase: Phase) {
+        (self.phase, asked, replies) = (phase, [], [])
+        advance()
+    }
+
+    private mutating func advance() {
+        if let map = plan?.map ?? newestMap { nodes = map.topology.nodes }
+        func site(_ node: NodeID) -> TopologyNode? { nodes.first { $0.id == node } }
+        if let source = unrestored.first, let node = site(source.node) { return step = .restore(source, node) }
+        // Once a shard has a leader again, empty disks join it, and soon belong to its quorum.
+        let wanted = (phase == .fencing ? plan?.map.survivors.map(\.replica.node) : nil) ?? nodes.map(\.id)
+        if let next = wanted.first(where: { !asked.contains($0) }).flatMap(site) {
+            let leads = sources.filter { $0.node == next.id }.map(\.shard)
+            return step = .send(RecoveryRequest(to: next.id, map: plan?.map, leads: leads), next)
+        }
+        replies.removeAll { site($0.replica.node) == nil }
+        do throws(Refusal) {
+            if let plan { try follow(plan) } else { step = try endSurvey() }
+        } catch {
+            step = .refused(plan == nil ? error : .overtaken)
+        }
+    }
+
+    private var newestMap: ClusterMap? {
+        // Of two maps with one number, the nodes' own has their addresses.
+        (replies.map(\.map) + [backup?.map]).compactMap { $0 }.max { $0.number < $1.number }
+    }
+
+    /// The replies of the nodes that have a disk with data.
+    private var survivors: [RecoveryReply] { replies.filter { $0.map != nil } }
+
+    private func hasQuorum(_ replica: RecoveryReply.Replica) -> Bool {
+        survivors.count { replica.voters.contains($0.replica) } > replica.voters.count / 2
+    }
+
+    /// A node that has just lost the others still leads for a moment. Such a leader does not count.
+    private func leader(of shard: ShardID) -> RecoveryReply.Replica? {
+        survivors.compactMap { $0[shard] }.first { $0.leads && hasQuorum($0) }
+    }
+
+    private mutating func endSurvey() throws(Refusal) -> Step {
+        let silent = nodes.map(\.id).filter { node in !replies.contains { $0.replica.node == node } }
+        let unnamed = silent.filter { !lost.contains($0) }
+        // A node may still read its log.
+        let mayWait = now - began < Self.outage
+        guard let map = newestMap else {
+            guard unnamed.isEmpty || !mayWait else { return .pause }
+            throw unnamed.isEmpty ? .nothingLeft(.directory) : .silent(unnamed)
+        }
+        let shards = map.topology.placements.map(\.shard)
+        let leaderless = shards.filter { leader(of: $0) == nil }
+        let mayElect = leaderless.contains { shard in survivors.contains { $0[shard].map(hasQuorum) ?? false } }
+        // An earlier recovery may have given every shard a leader, and still be unfinished.
+        let isUnfinished = shards.contains { leader(of: $0).map { $0.epoch < map.epoch } ?? false }
+        if mayWait, mayElect || (leaderless.isEmpty ? isUnfinished : !unnamed.isEmpty) { return .pause }
+        // The central bank or the backup may know an epoch that was interrupted, or that old disk images lack.
+        let epoch = max(map.epoch, recorded)
+        guard isForced || isUnfinished || !leaderless.isEmpty || survivors.allSatisfy({ $0.map?.epoch != epoch }) else {
+            return .done(nil)
+        }
+        guard unnamed.isEmpty else { throw .silent(unnamed) }
+        for reply in survivors {
+            let node = reply.replica.node
+            if lost.contains(node) { throw .running(node) }
+            if reply.map?.founding != map.founding { throw .otherFounding(node) }
+            // Only a node's map proves that a disk was given up. All disks may be older than the backup.
+            let own = survivors.compactMap(\.map).max { $0.number < $1.number } ?? map
+            guard own.admits(reply.replica, from: reply.map?.epoch ?? .zero),
+                reply.replica.incarnation >= own.incarnation(of: node)
+            else { throw .givenUp(node) }
+        }
+        guard epoch < .last else { throw .exhausted }
+        return .confirm(try makePlan(for: leaderless, in: epoch.next, after: map))
+    }
+
+    private func makePlan(for lost: [ShardID], in epoch: Epoch, after old: ClusterMap) throws(Refusal) -> Plan {
+        let sources = try lost.map { shard throws(Refusal) in try choose(shard, old) }
+        var map = old
+        (map.number, map.recovery) = (Term.start(of: epoch).next.rawValue, number)
+        map.losses += sources.map { source in
+            var loss = ClusterMap.Loss(source.shard, in: epoch, kept: source.end.index)
+            let usable = survivors.compactMap { $0[source.shard] }.filter(\.isUsable)
+            // A backup has only committed entries.
+            if !source.needsBackup, let best = usable.max(by: { $0.applied < $1.applied }) {
+                (loss.certain, loss.certainAt) = (best.applied, best.end.ledgerTime)
+            }
+            return loss
+        }
+        map.survivors = []
+        var lostDisks: [ReplicaID] = []
+        for node in old.topology.nodes.map(\.id) {
+            if let reply = survivors.first(where: { $0.replica.node == node }), let own = reply.map {
+                map.give(reply.replica)
+                map.survivors.append(ClusterMap.Survivor(reply.replica, since: own.epoch))
+                continue
+            }
+            lostDisks.append(ReplicaID(node: node, incarnation: old.incarnation(of: node)))
+            let next = ReplicaID(node: node, incarnation: old.incarnation(of: node).next)
+            map.give(next)
+            // Other empty disks join by themselves, when their shards have a leader.
+            if sources.contains(where: { $0.node == node }) { map.survivors.append(.init(next, since: epoch)) }
+        }
+        var bytes = WireWriter()
+        map.encode(into: &bytes)
+        guard bytes.count < Limits.maximumSectionBytes - 8 else { throw .exhausted }
+        return Plan(map: map, sources: sources, lostDisks: lostDisks)
+    }
+
+    /// The newest log has every committed entry that any of the others has.
+    private func choose(_ shard: ShardID, _ map: ClusterMap) throws(Refusal) -> Source {
+        let usable = survivors.compactMap { reply in
+            reply[shard].flatMap { $0.isUsable ? (node: reply.replica.node, end: $0.end) : nil }
+        }
+        let (best, left) = (usable.max { $0.end.isBehind($1.end) }, usable.count { $0.end.index > .zero })
+        let saved = backup?.ends.first { $0.shard == shard }
+        // A replica that ends where the backup does may be from an interrupted restore, and still lack its runs.
+        if let best, left > 0, saved?.isBehind(best.end) ?? true {
+            return Source(node: best.node, end: best.end, needsBackup: false, replicasLeft: left)
+        }
+        guard let saved else {
+            // If all first disks are there and have no entry, the shard has never started.
+            let first = map.fixed.placement(of: shard)?.nodes.map { ReplicaID(node: $0, incarnation: .first) } ?? []
+            guard let best, usable.count >= first.count, first.allSatisfy(survivors.map(\.replica).contains) else {
+                throw .nothingLeft(shard)
+            }
+            return Source(node: best.node, end: best.end, needsBackup: false, replicasLeft: 0)
+        }
+        let empty = map.wanted(shard).first { node in
+            usable.contains { $0.node == node } || replies.contains { $0.replica.node == node && $0.map == nil }
+        }
+        guard let node = (left > 0 ? best?.node : empty) else { throw .noPlace(shard, map.wanted(shard)) }
+        return Source(node: node, end: saved, needsBackup: saved.index > .zero, replicasLeft: left)
+    }
+
+    private mutating func follow(_ plan: Plan) throws(Refusal) {
+        let (map, epoch) = (plan.map, plan.map.epoch)
+        let entered = survivors.filter { $0.map?.epoch ?? .zero >= epoch }
+        guard entered.allSatisfy({ $0.map?.epoch == epoch && $0.map?.recovery == number }) else { throw .overtaken }
+        step = .pause
+        if phase == .fencing {
+            // A node that is still in the old epoch could form a quorum with a lost disk that comes back.
+            if let late = map.survivors.first(where: { !entered.map(\.replica).contains($0.replica) }) {
+                return waitingFor = "node \(late.replica.node) has not taken the new map"
+            }
+            // Only now do the logs stand still.
+            sources = try plan.sources.map { source throws(Refusal) in try choose(source.shard, map) }
+            guard zip(sources, plan.sources).allSatisfy({ !$0.end.isBehind($1.end) }) else { throw .overtaken }
+            unrestored = sources.filter(\.needsBackup)[...]
+            return beginRound(.leading)
+        }
+        // A disk that was given up may still run.
+        replies = entered
+        // The directory begins the epoch after all others.
+        let shards = map.topology.placements.map(\.shard)
+        guard let late = shards.last(where: { leader(of: $0)?.epoch != epoch }) else {
+            return step = .done(Plan(map: map, sources: sources, lostDisks: plan.lostDisks))
+        }
+        let name = late.isDirectory ? "the directory" : "shard \(late)"
+        waitingFor = name + (leader(of: late) == nil ? " has no leader" : " has not begun epoch \(epoch)")
+    }
+}

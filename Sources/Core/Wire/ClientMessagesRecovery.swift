@@ -1,0 +1,118 @@
+import ClearingModel
+
+/// One step of `cluster recover` on one node. Each step is harmless when repeated. Also a node on an empty disk serves
+/// it.
+public struct RecoveryRequest: Request, Hashable {
+    public typealias Reply = RecoveryReply
+    public static let frameType = FrameType.recovery
+
+    /// The node that gets it. Another node refuses it.
+    public var node: NodeID
+    /// The first map of a new epoch, which the node takes; `nil` = change nothing. A node on an empty disk also takes
+    /// the incarnation that this map has for it.
+    public var map: ClusterMap?
+    /// The lost shards that go on from this node's replicas. Name them only when all survivors have `map`.
+    public var leads: [ShardID]
+
+    public init(to node: NodeID, map: ClusterMap? = nil, leads: [ShardID] = []) {
+        (self.node, self.map, self.leads) = (node, map, leads)
+    }
+
+    public var senders: Senders { .operators }
+    public func target(_ slots: SlotMap) -> RequestTarget { .node(node) }
+
+    public static let blank = RecoveryRequest(to: .zero)
+
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&node)
+        var maps = map.map { [$0] } ?? []
+        try coder.list(&maps, countAs: UInt8.self, "maps", atMost: 1)
+        map = maps.first
+        try coder.ids(&leads, countAs: UInt16.self, "lost shards", atMost: Limits.maximumShards + 1)
+    }
+}
+
+/// Where a shard's log ends, on a node or in a backup.
+public struct LogEnd: WireStruct, Hashable {
+    public var shard: ShardID
+    public var index: LogIndex
+    public var term: Term
+    /// That of the last entry that is known to be committed.
+    public var ledgerTime: WallTime
+
+    public init(_ shard: ShardID, index: LogIndex, term: Term, ledgerTime: WallTime) {
+        (self.shard, self.index, self.term, self.ledgerTime) = (shard, index, term, ledgerTime)
+    }
+
+    /// Raft's order of logs (§5.4.1).
+    public func isBehind(_ other: LogEnd) -> Bool { (term, index) < (other.term, other.index) }
+
+    public static let blank = LogEnd(.directory, index: .zero, term: .zero, ledgerTime: .zero)
+
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&shard)
+        try coder.field(&index)
+        try coder.field(&term)
+        try coder.field(&ledgerTime)
+    }
+}
+
+/// What a node has, after the step.
+public struct RecoveryReply: ClientMessage, Hashable {
+    public static let frameType = FrameType.recoveryReply
+
+    public struct Replica: WireStruct, Hashable {
+        public var end: LogEnd
+        /// Whether it has a state and an undamaged log, so that a shard can go on from it.
+        public var isUsable: Bool
+        public var leads: Bool
+        /// The epoch that its ledger has begun.
+        public var epoch: Epoch
+        /// Those of the newest membership in its log.
+        public var voters: [ReplicaID]
+        /// The ordinal after the entry of `end.ledgerTime`.
+        public var applied: Ordinal
+
+        public init(
+            end: LogEnd, isUsable: Bool, leads: Bool, epoch: Epoch, voters: [ReplicaID], applied: Ordinal = .zero
+        ) {
+            self.applied = applied
+            (self.end, self.isUsable, self.leads, self.epoch, self.voters) = (end, isUsable, leads, epoch, voters)
+        }
+
+        public static let blank = Replica(end: .blank, isUsable: false, leads: false, epoch: .zero, voters: [])
+
+        public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+            try coder.field(&end)
+            try coder.field(&isUsable, "usable replica")
+            try coder.field(&leads, "leading replica")
+            try coder.field(&epoch)
+            try coder.list(&voters, countAs: UInt8.self, "voters", atMost: Limits.maximumMembers)
+            try coder.field(&applied)
+        }
+    }
+
+    /// On an empty disk, the incarnation is 0.
+    public var replica: ReplicaID
+    /// The map that the node uses; `nil` = its disk is empty.
+    public var map: ClusterMap?
+    /// Those that are awake, in ascending order of shards.
+    public var replicas: [Replica]
+
+    public init(_ replica: ReplicaID, map: ClusterMap? = nil, replicas: [Replica] = []) {
+        (self.replica, self.map, self.replicas) = (replica, map, replicas)
+    }
+
+    public subscript(shard: ShardID) -> Replica? { replicas.first { $0.end.shard == shard } }
+
+    public static let blank = RecoveryReply(.blank)
+
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&replica.node)
+        try coder.field(&replica.incarnation)
+        var maps = map.map { [$0] } ?? []
+        try coder.list(&maps, countAs: UInt8.self, "maps", atMost: 1)
+        map = maps.first
+        try coder.list(&replicas, countAs: UInt16.self, "replicas", atMost: Limits.maximumShards + 1)
+    }
+}

@@ -1,0 +1,90 @@
+import Backup
+import Glibc
+import LocalCluster
+import SystemPackage
+import Wire
+
+/// A backup in a directory. Only its owner may read it, because it has the cluster's secret.
+package final class BackupDirectory: BackupFiles {
+    private let path: String
+    /// Another process may write a file of the same name.
+    private let suffix = ".\(UInt32.random(in: 0 ... .max)).new"
+
+    package init(_ path: String) { self.path = path }
+
+    /// Makes the directory, and removes the unfinished files that nobody has written for an hour.
+    package func prepare() throws {
+        try FileStore.makeDirectory(path, mode: 0o700)
+        for name in try names() where name.hasSuffix(".new") {
+            let stamp = FileStore.stamp("\(path)/\(name)")
+            if !stamp.isEmpty, time(nil) - stamp[2] > 3_600 { try remove(name) }
+        }
+    }
+
+    package func names() throws(BackupError) -> [String] {
+        guard let first = FileStore.names(path), let second = FileStore.names(path) else {
+            throw .disk("cannot list the directory \(path): check the path")
+        }
+        // A listing may miss a new file, and have a later one. The second has all that the first one's files need.
+        let (known, newest) = (Set(first), first.filter { $0.hasPrefix("log-") }.max() ?? "")
+        return second.filter { $0.hasPrefix("log-") ? $0 <= newest : !$0.hasPrefix("base-") || known.contains($0) }
+    }
+
+    package func read(_ name: String, offset: Int, count: Int) throws(BackupError) -> Slab {
+        try open(name, O_RDONLY, to: "read") { file in
+            let count = max(0, min(count, Int(try file.seek(offset: 0, from: .end)) - offset))
+            let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: count, alignment: 8)
+            defer { buffer.deallocate() }
+            var filled = 0
+            while filled < count {
+                let more = try file.read(
+                    fromAbsoluteOffset: Int64(offset + filled), into: .init(rebasing: buffer[filled...]))
+                if more == 0 { break }
+                filled += more
+            }
+            return Slab(copying: UnsafeRawBufferPointer(rebasing: buffer[..<filled]))
+        }
+    }
+
+    package func append(_ bytes: [Slab], to name: String) throws(BackupError) {
+        try change(name, O_CREAT | O_APPEND) { file in for slab in bytes { try file.writeAll(slab.bytes) } }
+    }
+
+    package func finish(_ name: String) throws(BackupError) {
+        try change(name, 0) { file in
+            guard fsync(file.rawValue) == 0, rename("\(path)/\(name)\(suffix)", "\(path)/\(name)") == 0 else {
+                throw Errno(rawValue: errno)
+            }
+        }
+        try open(".", O_RDONLY, to: "sync") { guard fsync($0.rawValue) == 0 else { throw Errno(rawValue: errno) } }
+    }
+
+    package func abandon(_ name: String) { unlink("\(path)/\(name)\(suffix)") }
+
+    package func remove(_ name: String) throws(BackupError) {
+        guard unlink("\(path)/\(name)") != 0, errno != ENOENT else { return }
+        throw .disk("cannot remove \(path)/\(name): \(Errno(rawValue: errno))")
+    }
+
+    private func change(_ name: String, _ flags: Int32, _ body: (FileDescriptor) throws -> Void) throws(BackupError) {
+        do {
+            try open(name + suffix, O_WRONLY | flags, to: "write", body)
+        } catch {
+            abandon(name)
+            // Without the file's name, the text stays the same while the cause does.
+            throw .disk("cannot write to \(path):\(error.description.split(separator: ":").last ?? "")")
+        }
+    }
+
+    private func open<Value>(
+        _ name: String, _ flags: Int32, to action: String, _ body: (FileDescriptor) throws -> Value
+    ) throws(BackupError) -> Value {
+        do {
+            let file = FileDescriptor(rawValue: Glibc.open("\(path)/\(name)", flags | O_CLOEXEC, 0o600))
+            guard file.rawValue >= 0 else { throw Errno(rawValue: errno) }
+            return try file.closeAfter { try body(file) }
+        } catch {
+            throw .disk("cannot \(action) \(path)/\(name): \(error)")
+        }
+    }
+}

@@ -1,0 +1,111 @@
+import Backup
+import ClearingModel
+import HTTP
+import LocalCluster
+import Meters
+import NIOCore
+import NIOPosix
+import SuanpanClient
+import Synchronization
+import Wire
+
+/// Drives a `BackupFollower` with the nodes of a workspace, and serves its metrics.
+package final class BackupService: Sendable {
+    fileprivate struct Status {
+        var lag = MonotonicTime.Span.zero
+        /// The lag grows from here on, also while a write hangs.
+        var at = Clocks.monotonic()
+        var writtenBytes: UInt64 = 0
+    }
+
+    fileprivate static var meters: [Meter<Status>] {
+        [
+            Meter("suanpan_backup_lag_seconds", "A restore from this backup would lose what was decided in this time.")
+            {
+                ($0.lag + (Clocks.monotonic() - $0.at)).milliseconds / 1_000
+            },
+            Meter("suanpan_backup_written_bytes_total", "Bytes of log files that the backup has written.") {
+                $0.writtenBytes
+            },
+        ]
+    }
+
+    private let workspace: Workspace
+    private let target: String
+    private let status = Mutex(Status())
+
+    package init(_ workspace: Workspace, target: String) { (self.workspace, self.target) = (workspace, target) }
+
+    /// Serves `/metrics` until the process ends. Returns the port.
+    package func listen(host: String, port: Int) async throws -> Int {
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let server = try await loop.submit { [self] in
+            let routes = HTTPRoutes(["GET /metrics": true])
+            let server = HTTPServer(limits: HTTPLimits()) { [self] request, connection in
+                do throws(HTTPError) {
+                    _ = try routes.match(request.get())
+                    var page = MetricsText()
+                    page.add(Self.meters, of: status.withLock { $0 })
+                    connection.send(HTTPResponse(page.text, type: MetricsText.contentType))
+                } catch {
+                    connection.send(HTTPResponse(error, text: "\(error)\n"))
+                }
+            }
+            return NIOLoopBound(server, eventLoop: loop)
+        }.get()
+        do {
+            let channel = try await ServerBootstrap(group: loop)
+                .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+                .childChannelInitializer { channel in loop.makeCompletedFuture { try server.value.accept(channel) } }
+                .bind(host: host, port: port).get()
+            return channel.localAddress?.port ?? port
+        } catch {
+            throw LaunchError.configuration("cannot listen on \(host):\(port): \(error). Give another --admin")
+        }
+    }
+
+    /// Runs until it is cancelled.
+    ///
+    /// - Parameter report: gets a line when the backup has become current, and for each new problem.
+    package func run(report: (String) -> Void) async throws {
+        let (known, files) = (try workspace.topology(), BackupDirectory(target))
+        let probe = try NodeProbe(workspace, as: "backup")
+        try files.prepare()
+        let follower = try BackupFollower(
+            files, cluster: known.cluster, nodes: known.nodes, seed: .random(in: 0 ... .max), now: Clocks.monotonic())
+        for problem in follower.skipped { report("\(problem)") }
+        defer { follower.flush() }
+        var (reported, refusal): (String?, String?)
+        typealias Answer = (call: BackupFollower.Call, reply: Result<BackupReply, NodeProbe.Failure>)
+        try await withThrowingTaskGroup(of: Answer?.self) { group in
+            group.addTask { nil }
+            while let event = try await group.next() {
+                try Task.checkCancellation()
+                if let (call, reply) = event {
+                    if case .failure(.refused(let text)) = reply { refusal = text }
+                    follower.heard(call, try? reply.get())
+                } else {
+                    let problem = follower.problem.map { "the backup falls behind: \(refusal ?? $0.description)" }
+                    let state = problem ?? (follower.ends == nil ? nil : "the backup in \(target) is current")
+                    if let state, state != reported { report(state) }
+                    (reported, refusal) = (state ?? reported, nil)
+                    follower.tick()
+                    group.addTask {
+                        try await Task.sleep(for: .seconds(1))
+                        return nil
+                    }
+                }
+                let now = Clocks.monotonic()
+                let current = Status(lag: follower.lag(now: now), at: now, writtenBytes: follower.writtenBytes)
+                status.withLock { $0 = current }
+                for call in follower.calls(now: now) {
+                    group.addTask { (call, await probe.call(call.request, to: known.node(call.node.id) ?? call.node)) }
+                }
+            }
+        }
+    }
+}
+
+extension Metric {
+    package static var backup: [Metric] { BackupService.meters.map(\.metric) }
+}

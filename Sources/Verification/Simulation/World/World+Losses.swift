@@ -1,0 +1,253 @@
+import Backup
+import ClearingModel
+import Engine
+import Growth
+
+/// What the operators know and do about losses.
+struct Disaster {
+    /// From a loss until every shard has all its voters again. Meanwhile no disk is damaged.
+    var isOpen = false
+    /// Whether the operators run `cluster recover` until it succeeds, and whether with `--force`.
+    var wantsRecovery = false
+    var isForced = false
+    /// Whether they add `--backup`. Meanwhile the backup's process is stopped.
+    var usesBackup = false
+    var commands: [SimulatedRecovery] = []
+    var startsAt: UInt64 = 0
+    /// How the last command has ended, for reports.
+    var lastEnd = "has not ended yet"
+    /// The epoch that the central bank knows.
+    var recorded = Epoch.zero
+    /// The epoch of the old images on which the nodes run, until the recovery. The operators keep these nodes apart.
+    var imageEpoch: Epoch?
+    var random: SeededRandom
+}
+
+/// Losses of a majority, and the operators who recover from them (docs/internals/decisions/0037-loss-epochs.md).
+extension World {
+    var office: SimulatedClient { clients[parameters.clients] }
+    var officePlace: Int { machines.count + parameters.clients }
+
+    // MARK: Faults
+
+    /// Most voters of one shard lose their disks at once. Mostly the others were cut off before, so that they lack
+    /// acknowledged entries. A leader among them then has entries that nobody else has.
+    func loseDisks(_ fault: PlannedFault, _ random: inout SeededRandom) {
+        let shard = random.oneIn(3) ? .directory : ShardID(UInt16(random.within(1...UInt64(parameters.shards))))
+        let voters = checker.members[shard.position].voters.map { machine($0.node).position }
+        let kept = Self.draw(Int(random.within(1...UInt64(max(1, (voters.count - 1) / 2)))), of: voters, &random)
+        let lost = voters.filter { !kept.contains($0) }
+        let others = machines.indices.filter { !kept.contains($0) }
+        let ways = random.oneIn(4) ? [] : kept.flatMap { one in others.flatMap { [(one, $0), ($0, one)] } }
+        for (from, to) in ways { network.block(from, to, by: 1) }
+        heal(fault, after: min(fault.lasts * 2, 4_000_000)) { [unowned self] in
+            if !isHealing, maySurvive(without: lost) { lose(lost.map { machines[$0] }, fault) }
+            for (from, to) in ways { network.block(from, to, by: -1) }
+            kickWires()
+        }
+    }
+
+    /// Whether every shard has a voter with an undamaged disk elsewhere.
+    private func maySurvive(without lost: [Int]) -> Bool {
+        guard !lost.isEmpty, disaster.imageEpoch == nil, machines.allSatisfy({ $0.unmounted == nil }) else {
+            return false
+        }
+        return checker.members.allSatisfy { members in
+            members.voters.contains { voter in
+                let one = machine(voter.node)
+                return one.replica == voter && !lost.contains(one.position) && !one.isDeadForEver && !one.isDamaged
+                    && !isReplaced(one) && checker.track(one.node)?.wasDamaged == false
+            }
+        }
+    }
+
+    /// The nodes start on empty disks, now or long after the recovery. Sometimes one of the disks comes back.
+    func lose(_ lost: [Machine], _ fault: PlannedFault) {
+        strikes(.lostDisks)
+        let returning = fault.aim == nil && disaster.random.oneIn(2) && !disaster.isOpen ? lost.first : nil
+        let old = returning.map { (machine: $0, disk: $0.disk, replica: $0.replica) }
+        for one in lost {
+            one.isGone = fault.aim == nil && (one === returning || disaster.random.oneIn(3))
+            wipe(one, downFor: one.isGone ? disaster.random.within(3_000_000...12_000_000) : 100_000)
+        }
+        callOperators(isForced: false)
+        if disaster.random.oneIn(2), hasUsableBackup { disaster.usesBackup = true }
+        guard let old else { return }
+        heal(fault, after: disaster.random.below(3_000_000)) { [unowned self] in
+            guard old.machine.isGone, disaster.imageEpoch == nil else { return }
+            strikes(.returningDisk)
+            trace.add(.fault, at: now, node: old.machine.position, 0, "lost disk is back")
+            insert(old.disk, of: old.replica, into: old.machine, downFor: 1_000)
+        }
+    }
+
+    /// All disks are lost, and the operators restore the backup.
+    func loseCities() {
+        guard !isHealing, disaster.imageEpoch == nil, hasUsableBackup,
+            machines.allSatisfy({ $0.unmounted == nil && !$0.isDeadForEver })
+        else { return }
+        strikes(.lostCities)
+        for one in machines where one.isInstalled { wipe(one, downFor: 100_000) }
+        callOperators(isForced: false)
+        disaster.usesBackup = true
+    }
+
+    /// Whether the backup is complete, knows the nodes, and has followed all losses so far.
+    private var hasUsableBackup: Bool {
+        guard let content = backup.flatMap({ try? VerifiedBackup($0.files) })?.content else { return false }
+        return content.map.number >= map.number && content.ends.allSatisfy(checker.isCommitted)
+    }
+
+    /// Without faults, the backup reaches all that is committed now, and passes its verification.
+    func awaitBackup() {
+        guard let backup, violation == nil else { return }
+        let committed = checker.references.map(\.committed)
+        var problem = ""
+        let isComplete = run(until: now + Self.healingTime, pause: 1_000_000) { [self] in
+            do throws(VerifiedBackup.Problems) {
+                let ends = try VerifiedBackup(backup.files).content.ends
+                problem = "it ends at \(ends), and not at \(committed); \(backup.problem?.description ?? "no problem")"
+                return ends.allSatisfy { checker.isCommitted($0) && $0.index >= committed[$0.shard.position] }
+            } catch {
+                problem = "\(error)"
+                return false
+            }
+        }
+        if !isComplete, violation == nil { fail("Liveness", "without faults, the backup catches up", problem) }
+    }
+
+    /// All nodes get images of their disks that were made at one moment.
+    func copyBack(_ fault: PlannedFault) {
+        guard !disaster.isOpen, living.allSatisfy(isWhole), hasAllVoters, parameters.replicas > 1 else { return }
+        let (epoch, images) = (disaster.recorded, machines.map { (disk: $0.disk.image(), replica: $0.replica) })
+        heal(fault) { [unowned self] in
+            guard !isHealing, !disaster.isOpen, disaster.recorded == epoch,
+                machines.allSatisfy({ $0.unmounted == nil && !$0.isDeadForEver })
+            else { return }
+            strikes(.copiedBack)
+            for (one, image) in zip(machines, images) where one.isInstalled {
+                wipe(one, downFor: 100_000)
+                (one.disk, one.replica) = image
+                if let replica = image.replica { checker.copiedBack(replica, image.disk) }
+            }
+            trace.add(.fault, at: now, node: 0, 0, "all nodes are copied back")
+            disaster.imageEpoch = epoch
+            callOperators(isForced: true)
+        }
+    }
+
+    // MARK: Operators
+
+    func callOperators(isForced: Bool) {
+        (disaster.isOpen, disaster.wantsRecovery) = (true, true)
+        disaster.isForced = disaster.isForced || isForced
+        disaster.startsAt = now + disaster.random.below(1_500_000)
+        // What it has seen is out of date.
+        if !isForced { for command in disaster.commands { command.end("is given up", in: self) } }
+    }
+
+    /// Runs five times in a simulated second.
+    func continueRecovery() {
+        if disaster.usesBackup { backup?.stop(in: self) } else { backup?.tick(in: self) }
+        guard disaster.isOpen else { return }
+        disaster.commands.removeAll(where: \.isOver)
+        if disaster.wantsRecovery, now >= disaster.startsAt, disaster.commands.isEmpty {
+            startRecovery()
+            disaster.startsAt = now + 1_000_000
+        }
+        if disaster.commands.count == 1, !isHealing, parameters.faultKinds.contains(.secondOperator),
+            disaster.wantsRecovery, disaster.random.oneIn(4)
+        {
+            strikes(.secondOperator)
+            startRecovery()
+        }
+        for command in disaster.commands where !command.isOver { command.tick(in: self) }
+        guard !disaster.wantsRecovery, disaster.commands.isEmpty else { return }
+        if hasAllVoters, living.allSatisfy(isWhole) { return disaster.isOpen = false }
+        // A shard may lose its quorum later, if its members were changing.
+        if now >= disaster.startsAt + 10_000_000 { callOperators(isForced: false) }
+    }
+
+    private func startRecovery() {
+        var verified: VerifiedBackup?
+        do throws(VerifiedBackup.Problems) {
+            if disaster.usesBackup, let backup { verified = try VerifiedBackup(backup.files) }
+        } catch {
+            return fail(OneHistory.name, OneHistory.rule, "\(error)")
+        }
+        let recovery = Recovery(
+            nodes: map.topology.nodes, lost: machines.filter { $0.isDeadForEver || $0.isGone }.map(\.node),
+            backup: verified?.content, isForced: disaster.isForced, recorded: disaster.recorded,
+            number: disaster.random.next() | 1,
+            now: MonotonicTime(rawValue: now * 1_000))
+        let dies = !isHealing && parameters.faultKinds.contains(.interruptedRecovery) && disaster.random.oneIn(2)
+        let steps = dies ? Int(disaster.random.within(1...(verified == nil ? 4 : 12) * UInt64(machines.count))) : nil
+        disaster.commands.append(SimulatedRecovery(recovery, backup: verified, diesAfter: steps))
+    }
+
+    /// Whether the operators accept a plan. If so, they record its epoch at the central bank.
+    func confirms(_ plan: Recovery.Plan, backup verified: VerifiedBackup?) -> Bool {
+        guard machines.allSatisfy({ $0.unmounted == nil }) else { return false }
+        // Damage that a replica has not found yet could never be repaired, once it is the only voter.
+        if let harmed = plan.sources.map({ machine($0.node) }).first(where: \.isDamaged), !parameters.isBeyondBudget {
+            wipe(harmed, downFor: 100_000)
+            return false
+        }
+        let sources = plan.sources.map { "\($0.shard) from node \($0.node) after \($0.end.index)" }
+        trace.add(.fault, at: now, node: 0, plan.map.number, "epoch \(plan.map.epoch) is planned, with \(sources)")
+        if verified != nil { try? backup?.files.save(plan.map) }
+        checker.offered[plan.map.recovery] = verified?.content.ends
+        disaster.recorded = max(disaster.recorded, plan.map.epoch)
+        clients.last?.agent?.record(plan.map.epoch)
+        (disaster.isOpen, disaster.wantsRecovery) = (true, true)
+        // A lost directory may have given incarnations that nobody else knows. They may be given again.
+        let survivors = machines.compactMap(\.replica).filter { disk in
+            plan.map.survivors.contains { $0.replica == disk }
+        }
+        func isUnknown(_ disk: ReplicaID) -> Bool {
+            !survivors.contains(disk) && disk.incarnation >= plan.map.incarnation(of: disk.node)
+        }
+        if plan.sources.contains(where: \.shard.isDirectory) {
+            incarnations.removeAll(where: isUnknown)
+            checker.former.removeAll { isUnknown($0.replica) }
+        }
+        return true
+    }
+
+    /// - Parameter plan: `nil` = nothing was lost.
+    func recovered(by plan: Recovery.Plan?) {
+        guard plan?.map.epoch ?? map.epoch >= disaster.recorded, plan != nil || !disaster.isForced else { return }
+        if parameters.scenario != nil || disaster.isForced && plan?.sources.isEmpty == true { strikes(.newEpoch) }
+        (disaster.wantsRecovery, disaster.isForced, disaster.usesBackup, disaster.imageEpoch) = (
+            false, false, false, nil
+        )
+        disaster.startsAt = now
+    }
+
+    /// The operators do what the command's message says.
+    func refused(_ refusal: Recovery.Refusal) {
+        if case .givenUp(let node) = refusal, machine(node).unmounted == nil { wipe(machine(node), downFor: 100_000) }
+        // A node that crashed as it began a restore has an identity, and waits for a map that no peer has.
+        guard case .silent(let nodes) = refusal, disaster.usesBackup else { return }
+        for one in nodes.map(machine) where one.newcomer != nil && one.replica == nil && one.unmounted == nil {
+            wipe(one, downFor: 100_000)
+        }
+    }
+
+    /// Whether a node has a replica that can never follow its shard again. The status says so.
+    func needsEmptyDisk(_ machine: Machine) -> Bool {
+        guard map.epoch > .zero, !disaster.wantsRecovery, let engine = machine.engine else { return false }
+        return machine.isBarred
+            || (0..<engine.inspectedGroups).map(engine.inspectGroup).contains {
+                $0.raft.isHalted && checker.isAstray($0, engine)
+            }
+    }
+
+    /// Clients forget what they would build on, because it may be lost.
+    func historyHasGoneBack() {
+        for client in clients { client.readsAfter = client.readsAfter.mapValues { _ in .zero } }
+        let recent = office.workload.recent
+        checker.products.doubtBills(through: recent.bills.last?.number ?? 0)
+        recent.accepted = LatestRecords()
+    }
+}

@@ -1,0 +1,253 @@
+import Backup
+import ClearingModel
+import Engine
+import Growth
+import TestKit
+import Testing
+import Wire
+
+@Suite("Backup and restore")
+struct BackupTests {
+    private let runs: RunScenario
+    private let files = MemoryBackupFiles()
+    private var scenario: Scenario { runs.scenario }
+    private var cluster: EngineCluster { runs.cluster }
+
+    init() throws { runs = try RunScenario { $0.repairReplyBytes = 8 << 10 } }
+
+    /// Waits for the reply.
+    private func send<R: Request>(_ request: R, to node: NodeID, as holder: CertificateHolder) -> R.Reply? {
+        let client = TestClient([holder])
+        cluster.connect(client, to: node)
+        var writer = WireWriter()
+        request.encode(request: 1, into: &writer)
+        cluster.send(writer.bytes, from: client)
+        cluster.settle()
+        _ = cluster.reaches(client.connection == nil || client.frames.contains { $0.0.request == 1 })
+        return client.reply(to: 1)
+    }
+
+    private func follower(seed: UInt64 = 1) throws -> BackupFollower {
+        try BackupFollower(
+            files, cluster: cluster.topology.cluster, nodes: cluster.topology.nodes, seed: seed, now: cluster.now)
+    }
+
+    private func run(_ followers: BackupFollower...) {
+        for _ in 0..<3 {
+            cluster.run(milliseconds: 150)
+            for follower in followers {
+                follower.tick()
+                while case let calls = follower.calls(now: cluster.now), !calls.isEmpty {
+                    for call in calls { follower.heard(call, send(call.request, to: call.node.id, as: .backup("b"))) }
+                }
+            }
+        }
+    }
+
+    private func wipe(_ nodes: [NodeID]) {
+        for node in nodes { cluster.kill(node) }
+        for node in nodes {
+            cluster.wipe(node)
+            cluster.start(node)
+        }
+    }
+
+    /// Returns the number of requests that have restored something.
+    ///
+    /// - Parameter limit: it is interrupted after so many.
+    @discardableResult
+    private func restore(isForced: Bool = false, limit: Int = .max) throws -> Int {
+        let backup = try VerifiedBackup(files)
+        var recovery = Recovery(
+            nodes: cluster.topology.nodes, lost: [], backup: backup.content, isForced: isForced, recorded: .zero,
+            number: cluster.now.rawValue, now: cluster.now)
+        var (epoch, requests, end) = (Epoch.zero, 0, cluster.now + .seconds(60))
+        while true {
+            try #require(cluster.now < end, "\(recovery.waitingFor)")
+            switch recovery.step {
+            case .send(let request, let node): recovery.heard(send(request, to: node.id, as: .operator("o")))
+            case .pause:
+                cluster.run(milliseconds: 100)
+                recovery.resume(now: cluster.now)
+            case .confirm(let plan):
+                epoch = plan.map.epoch
+                try files.save(plan.map)
+                recovery.confirm()
+            case .restore(let source, let node):
+                var restore = BackupRestore(source, epoch: epoch, from: backup)
+                while case .send(let request) = restore.step {
+                    if requests == limit { return requests }
+                    requests += 1
+                    restore.heard(send(request, to: node.id, as: .operator("o")))
+                }
+                if case .failed(let error) = restore.step { throw error }
+                end = cluster.now + .seconds(60)
+                recovery.restored()
+            case .done: return requests
+            case .refused(let refusal): throw refusal
+            }
+        }
+    }
+
+    private func restoreAll(limit: Int? = nil) throws {
+        wipe(cluster.machines.map(\.node))
+        if let limit { try restore(limit: limit) }
+        try restore()
+        for machine in cluster.machines { try scenario.awaitVotes(of: machine) }
+        try cluster.require(cluster.allGroupsAreLed && cluster.daysAreOpen)
+    }
+
+    private func passDays(_ count: Int) throws {
+        for _ in 0..<count {
+            cluster.jump(days: 1)
+            try cluster.require(cluster.allGroupsAreLed && cluster.daysAre { $0.contains(scenario.day) })
+            cluster.run(milliseconds: 1_200)
+            try runs.fill(40)
+        }
+    }
+
+    private var problems: [BackupError] {
+        do { _ = try VerifiedBackup(files, cluster: cluster.topology.cluster) } catch { return error.all }
+        return []
+    }
+
+    private func names(_ kind: String) -> [String] { files.names().filter { $0.hasPrefix(kind) } }
+
+    @Test("old ids get their old answers after all disks were lost twice, and the backup follows")
+    func allDisks() throws {
+        let (old, follower) = (try runs.payLongAgo(), try follower())
+        run(follower)
+        #expect(follower.problem == nil && follower.lag(now: cluster.now) < .seconds(1))
+        let lost = runs.payments([100])
+        try runs.decide(lost)
+        try restoreAll()
+        try runs.expectKnown(old)
+        let new = RunScenario.Old(records: lost, decisions: try runs.decide(lost))
+        #expect(new.decisions[0].status == .decided)
+        run(follower)
+        try restoreAll()
+        try runs.expectKnown(new)
+        #expect(try cluster.hashesAgree && runs.leader.engine?.map.epoch == Epoch(2))
+    }
+
+    @Test("pruning keeps the refunds of forgotten days, also for an interrupted restore", arguments: [nil, 4, 12, 20])
+    func pruning(limit: Int?) throws {
+        let follower = try follower()
+        _ = try runs.payLongAgo()
+        try scenario.settleFirstWindow()
+        var firstLog: String?
+        for day in 0..<8 {
+            run(follower)
+            if day == 0 {
+                // The directory has no checkpoint, so the files with its entries stay.
+                try runs.fill(1)
+                run(follower)
+                firstLog = names("log").last
+            }
+            try passDays(1)
+            try #require(scenario.perform(.cutOff(WindowID(UInt32(day + 3))))?.result == .done)
+            try #require(scenario.perform(.settled(WindowID(UInt32(day + 2)), digest: 1))?.result == .done)
+        }
+        let records = runs.payments(200...210)
+        let recent = RunScenario.Old(records: records, decisions: try runs.decide(records))
+        run(follower)
+        #expect(names("base-00001").count == 2 && names("checkpoint-00001").count == 2 && !names("refunds").isEmpty)
+        #expect(try VerifiedBackup(files).shards[1].checkpoint > .zero)
+        #expect(files.files[try #require(firstLog)] == nil)
+
+        for kind in ["refunds", "checkpoint-00001"] {
+            let (name, bytes) = try #require(names(kind).first.map { ($0, files.files[$0]) })
+            files.files[name]![20] ^= 1
+            #expect(problems == [.damaged(name)])
+            files.files[name] = nil
+            #expect(problems.contains { if case .missing(name, _) = $0 { true } else { false } })
+            files.files[name] = bytes
+        }
+        try restoreAll(limit: limit)
+        try runs.expectKnown(recent)
+        #expect(
+            try runs.decide([runs.refund(41, 2), runs.refund(40, 3)]).map(\.outcome) == [.refundExceeded, .accepted])
+    }
+
+    @Test("a damaged, missing or foreign file is named, and the next process fetches what is missing")
+    func badFiles() throws {
+        #expect(problems == [.noMap])
+        let follower = try follower()
+        for _ in 0..<3 {
+            try runs.fill(3)
+            run(follower)
+        }
+        let (logs, good) = (names("log"), files.files)
+        try #require(logs.count >= 3 && problems == [])
+        for name in logs + names("map") {
+            for offset in [0, 12, 50, good[name]!.count - 1] {
+                files.files[name]![offset] ^= 1
+                #expect(problems.contains(.damaged(name)), "\(name) at \(offset)")
+                files.files = good
+            }
+        }
+        var other = try VerifiedBackup(files).content.map
+        (other.topology.cluster.low, other.number) = (other.topology.cluster.low &+ 1, other.number + 1)
+        try files.save(other)
+        #expect(!problems.isEmpty && problems.allSatisfy { if case .foreign = $0 { true } else { false } })
+        files.files = good
+        files.files[logs[1]] = nil
+        #expect(problems.contains(.gap(RunScenario.shard, before: logs[2])))
+        run(try self.follower(seed: 2))
+        #expect(problems == [])
+    }
+
+    @Test("two processes, and a target that is full for a while, lose nothing")
+    func twoProcesses() throws {
+        let (one, two) = (try follower(), try follower(seed: 2))
+        run(one)
+        let old = try runs.payLongAgo()
+        files.isFull = true
+        run(one, two)
+        #expect(one.problem != nil && one.lag(now: cluster.now) > .milliseconds(450))
+        files.isFull = false
+        run(two)
+        try runs.fill(5)
+        run(one, two)
+        #expect(one.problem == nil && one.ends != nil && one.ends?[1] == two.ends?[1])
+        try restoreAll()
+        try runs.expectKnown(old)
+    }
+
+    @Test(
+        "a survivor gets what the backup has more; without that, the backup follows the new history",
+        arguments: [true, false])
+    func survivor(usesBackup: Bool) throws {
+        let (follower, kept) = (try follower(), NodeID(3))
+        try cluster.require(cluster.isLevel)
+        cluster.kill(kept)
+        try cluster.require(cluster.allGroupsAreLed)
+        run(follower)
+        let records = runs.payments(1...5)
+        let saved = RunScenario.Old(records: records, decisions: try runs.decide(records))
+        run(follower)
+        wipe([NodeID(1), NodeID(2)])
+        cluster.start(kept)
+        if usesBackup { try restore() } else { _ = scenario.recover() }
+        for machine in cluster.machines { try scenario.awaitVotes(of: machine) }
+        if usesBackup { return try runs.expectKnown(saved) }
+        try runs.fill(7)
+        run(follower)
+        #expect(try VerifiedBackup(files).shards[1].records == 7)
+    }
+
+    @Test("a cluster that was copied back is refused until it has begun an epoch")
+    func copiedBack() throws {
+        let (follower, disks) = (try follower(), cluster.machines.map { $0.disk.copy() })
+        try runs.fill(5)
+        run(follower)
+        try runs.restart { for (machine, disk) in zip(cluster.machines, disks) { machine.disk = disk } }
+        try runs.fill(9)
+        run(follower)
+        let isRefused = if case .copiedBack = follower.problem { true } else { false }
+        #expect(try isRefused && VerifiedBackup(files).shards[1].records == 5)
+        try restore(isForced: true)
+        run(follower)
+        #expect(try follower.problem == nil && VerifiedBackup(files).shards[1].records == 9)
+    }
+}
