@@ -126,7 +126,7 @@ card=$("$suanpan" pay --debtor 3006 --card tok_1 --creditor 2 --amount 1.00 2>/d
 "$suanpan" cluster certificates --revoke card-issuer-3006 >/dev/null
 await_alerts CardIssuerDown
 "$suanpan" payment refund "$card" >/dev/null 2>&1
-for _ in {1..58}; do "$suanpan" window cut-off >/dev/null; done
+while "$suanpan" window cut-off >/dev/null 2>&1; do :; done
 # No certificate is valid for longer than its authority. This one now expires in 20 days.
 authority=$SUANPAN_DIR/certificates/ca
 openssl x509 -in "$authority.pem" -signkey "$authority.key" -days 20 -out "$work/ca.pem"

@@ -104,7 +104,7 @@ struct HTTPTests {
     }
 
     @Test func theClientHasLimits() async throws {
-        let port = try await withServer { port in
+        try await withServer { port in
             let response = try await HTTPClient.get("/items/7", port: port, timeout: .seconds(20))
             #expect(response.status == .ok && response.text == "item 7")
             await #expect(throws: ChannelError.self) {
@@ -113,8 +113,8 @@ struct HTTPTests {
             await #expect(throws: NIOHTTPObjectAggregatorError.self) {
                 try await HTTPClient.get("/large", port: port, timeout: .seconds(20))
             }
-            return port
         }
-        await #expect(throws: (any Error).self) { try await HTTPClient.get("/", port: port, timeout: .seconds(20)) }
+        // Another test can get the port that is free now. None gets port 1.
+        await #expect(throws: (any Error).self) { try await HTTPClient.get("/", port: 1, timeout: .seconds(20)) }
     }
 }

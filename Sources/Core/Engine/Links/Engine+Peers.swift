@@ -21,6 +21,19 @@ extension Engine {
         }
     }
 
+    /// The connected nodes whose replicas an unsafe recovery has left out of the shard, and that have applied nothing
+    /// that it lost. They may have the last copy of old entries and runs: the longest log can be that of a learner.
+    func leftOutReplicas(of group: Group) -> [NodeID] {
+        guard let loss = map.losses.last(where: { $0.shard == group.shard }) else { return [] }
+        return peers.filter { peer in
+            guard peer.isConnected, !group.memberNodes.contains(peer.node) else { return false }
+            return peer.report?[group.shard].map { $0.applied <= loss.kept } ?? false
+        }.map(\.node)
+    }
+
+    /// The nodes from which old entries and runs may be fetched.
+    func copySources(of group: Group) -> [NodeID] { reachableMembers(of: group) + leftOutReplicas(of: group) }
+
     func peerOpened(_ replica: ReplicaID, mapNumber: UInt64, _ connection: Connection) {
         guard let peer = peer(replica.node), ClusterMap.epoch(of: mapNumber) == map.epoch else {
             // With its newer map, this node may know it. With this node's map, it learns that it was dropped, or that

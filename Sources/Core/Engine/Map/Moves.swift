@@ -103,13 +103,18 @@ final class Moves {
         }
     }
 
-    /// Tells the nodes that still have a replica, and are neither members nor wanted.
+    /// Tells the nodes that still have a replica, and are neither members nor wanted. After an unsafe recovery, the
+    /// leader first copies what it lacks.
     private func sendRemovals(_ group: Group, in engine: Engine) {
         guard group.isReady else { return }
         for peer in engine.peers where peer.report?[group.shard] != nil && !group.wanted.contains(peer.node) {
             guard group.head.membership.replica(on: peer.node) == nil,
                 group.raft.membership.replica(on: peer.node) == nil
             else { continue }
+            if engine.leftOutReplicas(of: group).contains(peer.node) {
+                let own = engine.report(of: group)
+                if own.progress == .copying || own.missingRunRecords > 0 { continue }
+            }
             engine.sendFrame(.removal, to: peer.node) {
                 Removal(shard: group.shard, head: group.head).encode(into: &$0)
             }

@@ -51,7 +51,7 @@ final class RunCopier {
     func watch(in engine: Engine) {
         for shard in engine.groups.clearing where shard.missingRunRecords > 0 {
             let whole = engine.wholePeers(of: shard.group)
-            let nodes = whole.isEmpty ? engine.reachableMembers(of: shard.group) : whole
+            let nodes = whole.isEmpty ? engine.copySources(of: shard.group) : whole
             guard !nodes.isEmpty else { continue }
             engine.sendFrame(.runListRequest, to: nodes[Int(engine.random.below(UInt64(nodes.count)))]) {
                 $0.id(shard.shard)
@@ -72,7 +72,7 @@ final class RunCopier {
         else { return }
         guard let group = engine.groups[repair.name.shard] else { return repair.giveUp() }
         // The leader has the most work, so it is tried last.
-        let nodes = engine.hasRoomForCopies ? engine.reachableMembers(of: group).filter { !tried.contains($0) } : []
+        let nodes = engine.hasRoomForCopies ? engine.copySources(of: group).filter { !tried.contains($0) } : []
         guard let node = nodes.first(where: { $0 != group.raft.leader?.node }) ?? nodes.first else {
             tried = []
             return repair.giveUp()

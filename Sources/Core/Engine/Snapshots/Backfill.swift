@@ -93,7 +93,7 @@ final class Backfill {
         let group = round.shard.group
         // The leader has the most work, so it is tried last.
         let leader = group.raft.leader?.node
-        let reachable = engine.reachableMembers(of: group).filter { !tried.contains($0) }
+        let reachable = engine.copySources(of: group).filter { !tried.contains($0) }
         guard let node = reachable.first(where: { $0 != leader }) ?? reachable.first else {
             // If no peer could be tried, some peer may still have the entries. Then the round waits and skips nothing.
             due = engine.now + (tried.isEmpty ? Self.timeout : .milliseconds(20))

@@ -139,6 +139,7 @@ package final class LogFollower {
 
     /// Reads what is new in the files since the last scan. `nil` if there is no log.
     private func scan(_ files: any DataFiles) -> NodeReader? {
+        if reader?.hasLostItsPlace == true { reader = nil }
         if reader == nil {
             let fresh = NodeReader(
                 node: replica.node, directory: "node \(replica.node)", files: files, cluster: cluster,

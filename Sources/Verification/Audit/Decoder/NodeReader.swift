@@ -117,6 +117,9 @@ final class NodeReader: NumberedFiles {
 
     // MARK: - Reading
 
+    /// Whether the segment that was read last has expired. Its unread part may have replaced entries.
+    var hasLostItsPlace: Bool { walk.map { !segments.contains($0.number) } ?? false }
+
     /// Reads everything that is new since the last call.
     func advance() {
         guard let replica, !isStale else { return }

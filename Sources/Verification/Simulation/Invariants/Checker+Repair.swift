@@ -1,4 +1,5 @@
 import ClearingModel
+import LogStore
 
 // Decides when a damaged disk is repaired, and when it counts as damaged again.
 extension Checker {
@@ -12,10 +13,17 @@ extension Checker {
         let groups = track.last.compactMap { $0 }
         guard track.isDamaged, !track.files.isHarmed, !groups.isEmpty,
             groups.allSatisfy({ $0.raft.fence.isEmpty && $0.raft.hole == nil }),
-            shards.allSatisfy({ isWhole($0, track) }), areRunsWhole(track)
+            shards.allSatisfy({ isWhole($0, track) }), areRunsWhole(track), hasIdentity(track)
         else { return }
         track.isDamaged = false
         repairCompletes.found()
+    }
+
+    /// A process reads the file only when it starts.
+    private func hasIdentity(_ track: NodeTrack) -> Bool {
+        track.files.disk.contents(.identity).flatMap {
+            try? NodeIdentity.replica(in: $0, cluster: topology.cluster, node: track.replica.node)
+        } != nil
     }
 
     private func isWhole(_ shard: ShardID, _ track: NodeTrack) -> Bool {

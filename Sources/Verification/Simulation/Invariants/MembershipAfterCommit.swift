@@ -10,6 +10,9 @@ struct MembershipAfterCommit: Invariant {
         guard raft.membershipIndex > raft.commit, iteration.term(at: raft.membershipIndex) == raft.term else {
             return nil
         }
+        // An unsafe recovery begins its epoch with the new membership.
+        let before = iteration.term(at: raft.membershipIndex.previous)
+        if iteration.membership.members == [iteration.replica], before?.epoch != raft.term.epoch { return nil }
         tally.checks += 1
         if iteration.term(at: raft.commit) == raft.term { return nil }
         return "shard \(iteration.shard): \(iteration.replica) leads term \(raft.term), changed the membership at "

@@ -280,11 +280,11 @@ extension World {
     func isUp(_ end: Int) -> Bool { end >= machines.count || machines[end].isUp }
 
     /// Whether each group of this node has another replica whose disk was not emptied. If all disks of a group are
-    /// empty, it looks like a new group.
+    /// empty, it looks like a new group. So it does to its first members, wherever it has moved since.
     private func isHeldByOthers(_ machine: Machine) -> Bool {
-        checker.members.filter { $0.replica(on: machine.node) != nil }.allSatisfy { members in
-            members.voters.contains { $0.node != machine.node && !self.machine($0.node).isEmptied }
-        }
+        let present = checker.members.filter { $0.replica(on: machine.node) != nil }.map { $0.voters.map(\.node) }
+        let first = topology.placements.map(\.nodes).filter { $0.contains(machine.node) }
+        return (present + first).allSatisfy { $0.contains { $0 != machine.node && !self.machine($0).isEmptied } }
     }
 
     /// A closed business day never opens again. So no day may close too early, whatever the clocks show.

@@ -108,7 +108,18 @@ extension World {
         guard !disaster.wantsRecovery else { return }
         for machine in living
         where (isReplaced(machine) || needsEmptyDisk(machine)) && machine.unmounted == nil && faultRandom.oneIn(3) {
-            wipe(machine, downFor: 100_000)
+            if !isNeededForQuorum(machine) { wipe(machine, downFor: 100_000) }
+        }
+    }
+
+    /// A replaced disk still votes, and another disk may be lost before the replacement is committed.
+    private func isNeededForQuorum(_ machine: Machine) -> Bool {
+        guard !disaster.isOpen, !parameters.isBeyondBudget, !victims.contains(machine.position) else { return false }
+        return checker.members.contains { members in
+            let left = members.voters.map { (voter: $0, machine: self.machine($0.node)) }
+                .filter { $0.machine.replica == $0.voter && !$0.machine.isDeadForEver }
+            return left.count == members.voters.count / 2 + 1 && members.voters.count > 2
+                && left.contains { $0.machine === machine }
         }
     }
 
