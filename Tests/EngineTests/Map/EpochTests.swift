@@ -106,6 +106,25 @@ struct EpochTests {
         #expect(try scenario.pay(1...1)[0].1.status == .decided)
     }
 
+    @Test("copies the runs of a replica that it leaves out, before that one is removed")
+    func lastCopy() throws {
+        let runs = try RunScenario()
+        let (scenario, cluster) = (runs.scenario, runs.cluster)
+        let old = try runs.payLongAgo()
+        try scenario.addNodes()
+        try scenario.perform(.deadAfter(seconds: 1))
+        cluster.kill(Self.one)
+        try cluster.require(cluster.census?.map.shards(of: Self.one).isEmpty == true, within: 10_000)
+        try scenario.awaitRest()
+        let (chosen, lost) = (scenario.machine(2), [Self.three, NodeID(4)])
+        for node in lost + [Self.two] { cluster.kill(node) }
+        for run in chosen.disk.runs { chosen.disk.delete(.run(run)) }
+        for node in [Self.one, Self.two] { cluster.start(node) }
+        #expect(try plan(scenario.recover(lost: lost)).sources.allSatisfy { $0.node == Self.two })
+        try cluster.require(chosen.engine?.missingRunRecords(of: RunScenario.shard) == 0, within: 10_000)
+        try runs.expectKnown(old)
+    }
+
     @Test("can be interrupted before any step, and begun again", arguments: 0..<12)
     func interrupted(before step: Int) throws {
         let scenario = try Scenario(shards: 1)
