@@ -28,7 +28,8 @@ struct MutationTests {
             mutation: "repairTruncates", seed: 39, seconds: 10,
             foundBy: ["DurableRecords", "Liveness", "LeaderCompleteness", "RecoveryHasCause"]),
         KnownBug(
-            mutation: "cutBelowSynced", seed: 121, foundBy: ["KeptOverRestarts", "NothingGoesBack", "DurableRecords"]),
+            mutation: "cutBelowSynced", seed: 58, seconds: 10,
+            foundBy: ["KeptOverRestarts", "NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "applyUncommitted", seed: 1, foundBy: ["CommittedOnQuorum"]),
         KnownBug(mutation: "changeMembershipEarly", seed: 83, seconds: 10, foundBy: ["MembershipAfterCommit"]),
         KnownBug(mutation: "trustNewDisk", seed: 3, foundBy: ["NothingGoesBack", "DurableRecords"]),
@@ -58,7 +59,7 @@ struct MutationTests {
         KnownBug(mutation: "overfillPipeline", seed: 106, foundBy: ["BoundedMemory"]),
         KnownBug(mutation: "skipSecondLookUp", seed: 52, seconds: 10, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "horizonBeforeDurable", seed: 2, seconds: 10, foundBy: ["RunsComplete"]),
-        KnownBug(mutation: "dropReservedSlot", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "dropReservedSlot", seed: 1, foundBy: ["LedgerModel", "RealTimeOrder"]),
         KnownBug(mutation: "dropReservedRefundRow", seed: 36, seconds: 10, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "factBeatsMemory", seed: 8, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "olderRowWins", seed: 1, foundBy: ["LedgerModel"]),

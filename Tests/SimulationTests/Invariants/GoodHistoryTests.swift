@@ -7,12 +7,12 @@ import Testing
 /// Whatever a correct cluster goes through, the checker stays silent, and has looked at everything.
 @Suite("The checker, given a correct cluster")
 struct GoodHistoryTests {
-    /// Nobody subscribes here, no window is cut off, no money is given back, no payment resumed, and no stranger
-    /// answers.
+    /// Nobody subscribes here, no window is cut off, no money is given back, no payment resumed, no stranger
+    /// answers, and no quorum is lost.
     private static let unused = [
         "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly", "SettledOnce",
         "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "EqualRuns", "KeptEntries",
-        "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
+        "OneHistory", "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
     ]
 
     private func expectValid(
