@@ -221,9 +221,10 @@ rm "$data/segment-0000000001.log" "$data"/ids-*.run
 "$suanpan" cluster restart 2 >/dev/null
 await_alerts EntriesMissing RunsMissing
 
-# Node 2 comes back with an older copy of its disk. So shard 2 remembers credits that shard 1 does not know.
-"$suanpan" cluster kill 2 >/dev/null
+# Node 2 comes back with an older copy of its disk. So shard 2 remembers credits that shard 1 does not know. Node 1
+# restarts too, or it would notice the copy.
+"$suanpan" cluster kill 1,2 >/dev/null
 rm -r "$data"
 mv "$work/older-data" "$data"
-"$suanpan" cluster restart 2 >/dev/null
+"$suanpan" cluster restart 1,2 >/dev/null
 await_alerts CreditsHalted

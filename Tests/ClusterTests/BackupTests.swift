@@ -3,7 +3,7 @@ import Testing
 
 extension RealProcesses {
     @Test func allDisksAreLostAndRestored() throws {
-        let cluster = try LocalCluster.up(nodes: 3, shards: 2)
+        let cluster = try LocalCluster.up(nodes: 3, shards: 2, ownNetwork: true)
         defer { cluster.end() }
         let (target, payment) = ("\(cluster.root)/saved", Payment(sequence: 1, creditor: 2))
         let paid = try cluster.submit(payment)
@@ -19,6 +19,9 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "kill", "1,2,3"])
         load.interrupt()
         backup.end()
+        try cluster.down()
+        // The new machines have other addresses than the backup knows.
+        try cluster.mustRun(["cluster", "up", "--detach", "--ports", "7000"])
         try cluster.down()
         for node in 1...3 { try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data") }
         let first = try #require(FileManager.default.contentsOfDirectory(atPath: target).filter { $0 > "log" }.min())

@@ -42,6 +42,7 @@ extension RealProcesses {
         #expect(try cluster.centralBank() == [creditor: 5_100, 17: 0])
         let booked = try cluster.mustRun(["settle", "--confirm", "\(digest)"])
         #expect(booked.out.contains("all windows up to 2 are settled"), "\(booked)")
+        #expect(booked.out.contains("returned CNY 45.00"), "\(booked)")
 
         try cluster.pay([Payment(debtor: 17, sequence: 3, creditor: creditor, amount: 30)])
         try cluster.mustRun(["window", "cut-off"])

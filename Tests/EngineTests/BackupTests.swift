@@ -130,6 +130,20 @@ struct BackupTests {
         #expect(try cluster.hashesAgree && runs.leader.engine?.map.epoch == Epoch(2))
     }
 
+    @Test("a disk that is lost again during a restore does not give its incarnation to the next one")
+    func lostAgain() throws {
+        _ = try runs.payLongAgo()
+        run(try follower())
+        wipe(cluster.machines.map(\.node))
+        try restore(limit: 0)
+        let machine = try #require(cluster.machines.first { $0.engine != nil })
+        let request = RecoveryRequest(to: machine.node, map: machine.engine?.map, leads: [.directory])
+        wipe([machine.node])
+        cluster.run(milliseconds: 100)
+        #expect(send(request, to: machine.node, as: .operator("o")) != nil)
+        #expect(!cluster.reaches(machine.engine != nil, within: 500))
+    }
+
     @Test("pruning keeps the refunds of forgotten days, also for an interrupted restore", arguments: [nil, 4, 12, 20])
     func pruning(limit: Int?) throws {
         let follower = try follower()

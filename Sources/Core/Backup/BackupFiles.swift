@@ -74,7 +74,8 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
         case .damaged(let file): "\(file) is damaged: take it from a copy, or move it away. \(refetch)"
         case .otherVersion(let file): "\(file) was written by another version of the program: use that one"
         case .foreign(let file):
-            "\(file) belongs to another cluster, or to another founding: check the path, or move the file away"
+            "\(file) belongs to another cluster, or to another founding: check the path and --dir. If the other files "
+                + "are yours, move this one away"
         case .missing(let file, let base):
             "\(file) is missing: take it from a copy, or move \(base) away. \(refetch)"
         case .gap(let shard, let file):

@@ -36,8 +36,14 @@ package struct Recoverer: Sendable {
         let running = try workspace.isElsewhere() ? nil : workspace.supervision()?.runningNodes ?? []
         let withData = try running == nil ? [] : workspace.stoppedWithData()
         let gone = state.nodes.map(\.nodeID).filter { running?.contains($0) == false && !withData.contains($0) }
+        let saved = verified.map { backup in
+            // New machines may have other addresses.
+            var content = backup.content
+            content.map.topology.nodes = content.map.topology.nodes.map { known.node($0.id) ?? $0 }
+            return content
+        }
         var recovery = Recovery(
-            nodes: known.nodes, lost: running == nil ? lost : gone, backup: verified?.content, isForced: isForced,
+            nodes: known.nodes, lost: running == nil ? lost : gone, backup: saved, isForced: isForced,
             recorded: try workspace.centralBank().epoch, number: .random(in: 1 ... .max), now: Clocks.monotonic())
         var deadline: ContinuousClock.Instant?
         while true {
@@ -60,8 +66,8 @@ package struct Recoverer: Sendable {
                 recovery.resume(now: Clocks.monotonic())
             case .confirm(let plan):
                 // No directory has led in the epoch of an interrupted restore.
-                let saved = verified?.content.ends.first?.term.epoch ?? .zero
-                if needsEmptyDisks, let living = plan.map.survivors.first(where: { $0.since <= saved }) {
+                let led = saved?.ends.first?.term.epoch ?? .zero
+                if needsEmptyDisks, let living = plan.map.survivors.first(where: { $0.since <= led }) {
                     throw isLiving(living.replica.node)
                 }
                 await warn(of: plan)

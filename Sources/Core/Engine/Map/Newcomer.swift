@@ -251,8 +251,9 @@ package final class Newcomer {
         guard request.node == node, request.map?.topology.cluster ?? cluster == cluster else {
             return send(Refusal(.wrongCluster, message: stranger), request: id, on: connection)
         }
-        if let map = request.map, let survivor = map.survivors.first(where: { $0.replica.node == node }),
-            survivor.since == map.epoch
+        // A request that names shards to lead is meant for a disk that was restored, and is lost again.
+        if request.leads.isEmpty, let map = request.map,
+            let survivor = map.survivors.first(where: { $0.replica.node == node }), survivor.since == map.epoch
         {
             begin(as: survivor.replica, map)
         }

@@ -140,7 +140,11 @@ private struct SettledWindow: Output {
         let what =
             payments.map { "window \(window) is settled: \($0.counted("payment"))" }
             ?? "all windows up to \(window) are settled: a difference"
+        let returned = Dictionary(grouping: difference?.positions.filter { $0.due < 0 } ?? [], by: \.currency)
+            .sorted { $0.key < $1.key }.map { "\(Money(-$0.value.map(\.due).reduce(0, +), currency: $0.key))" }
+        let moved = [("collected", due), ("returned", returned)].filter { !$1.isEmpty }
+            .map { "\($0) \($1.joined(separator: ", "))" }
         return "\(what) of \(participants.counted("participant")); "
-            + (due.isEmpty ? "nothing was due" : "collected \(due.joined(separator: ", "))")
+            + (moved.isEmpty ? "nothing was due" : moved.joined(separator: "; "))
     }
 }

@@ -47,16 +47,17 @@ extension World {
         }
     }
 
-    /// Whether every shard has a voter with an undamaged disk elsewhere.
+    /// Whether every shard has a voter elsewhere that has an undamaged disk, and has copied all runs.
     private func maySurvive(without lost: [Int]) -> Bool {
         guard !lost.isEmpty, disaster.imageEpoch == nil, machines.allSatisfy({ $0.unmounted == nil }) else {
             return false
         }
-        return checker.members.allSatisfy { members in
-            members.voters.contains { voter in
+        return topology.placements.map(\.shard).allSatisfy { shard in
+            checker.members[shard.position].voters.contains { voter in
                 let one = machine(voter.node)
                 return one.replica == voter && !lost.contains(one.position) && !one.isDeadForEver && !one.isDamaged
                     && !isReplaced(one) && checker.track(one.node)?.wasDamaged == false
+                    && one.engine?.missingRunRecords(of: shard) ?? 0 == 0
             }
         }
     }
