@@ -68,10 +68,12 @@ extension Workspace {
         return version
     }
 
-    /// Throws an error if the cluster was founded, and no node on this machine has any data left.
+    /// Throws an error if the cluster was founded, and no node on this machine has any data left. A workspace of
+    /// `cluster connect` never had any.
     package func requireData() throws(LaunchError) {
         let state = try state()
-        if state.founding == .done, !state.nodes.contains(where: { hasData($0.nodeID) }) { throw allDisksLost }
+        guard state.founding == .done, state.seeds == nil else { return }
+        if !state.nodes.contains(where: { hasData($0.nodeID) }) { throw allDisksLost }
     }
 
     private var allDisksLost: LaunchError {

@@ -50,7 +50,8 @@ struct NotifiedPayments: Invariant {
 
     /// A subscriber has received every event from the ordinal `from` up to `next`.
     ///
-    /// - Parameter isAfterLoss: the end of a request may be lost, so that it looks open again.
+    /// - Parameter isAfterLoss: the end of a request may be lost, so that it looks open again. So may the expiry
+    ///   of a day, of which the subscriber was told.
     mutating func observed(
         _ lines: [FeedLine], of shard: ShardID, to listener: FeedInterest, from: Ordinal, next: Ordinal,
         isExpired: Bool, isAfterLoss: Bool = false, _ replay: LiveReplay
@@ -69,7 +70,9 @@ struct NotifiedPayments: Invariant {
             tally.checks += 1
             if let line = left.first, line.payment == payment, Self.isSame(line.decision, decision) {
                 left.removeFirst()
-            } else if !isExpired || replay.keptDays(of: shard, closed: closedDays).contains(payment.id.day) {
+            } else if !isExpired
+                || !isAfterLoss && replay.keptDays(of: shard, closed: closedDays).contains(payment.id.day)
+            {
                 let isOver =
                     decision.outcome == .reserved
                     && (isAfterLoss || replay.decision(of: payment.id, in: shard)?.outcome != .reserved)
