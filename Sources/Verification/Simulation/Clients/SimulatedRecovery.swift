@@ -77,7 +77,10 @@ final class SimulatedRecovery {
             world.strikes(.restore)
             (restore, deadline) = (nil, world.now + Self.timeout)
             recovery.restored()
-        case .failed(let error): end("fails: \(error)", in: world)
+        case .failed(let error):
+            end("fails: \(error)", in: world)
+            // The operators do what the message says.
+            if case .conflict = error, machine.unmounted == nil { world.wipe(machine, downFor: 100_000) }
         }
     }
 
