@@ -82,23 +82,29 @@ extension RealProcesses {
                 shard.id == 1 && shard.replicas.allSatisfy { $0.match >= shard.commit }
             }
         }
+        // Once a second, a node tells its peers how long its log is.
         let confirmed = Date()
+        try eventually("the nodes have done that") { Date().timeIntervalSince(confirmed) > 3 }
         try cluster.kill(.node(3))
-        try cluster.endLog(of: 3, at: cluster.logOffset(of: payment, on: 3))
+        let end = try cluster.logOffset(of: payment, on: 3)
+        try cluster.endLog(of: 3, at: end)
         try cluster.restart(.node(3))
         try eventually("a peer notices it") { cluster.log(of: 3).contains("event=disk_copied_back") }
         try cluster.awaitHealth("healthy: ", code: 0)
 
         // A node writes once a second what is committed. Only then can it contradict the others after a restart.
-        try eventually("node 1 has written what is committed") { Date().timeIntervalSince(confirmed) > 2 }
+        let healed = Date()
+        try eventually("node 1 has written what is committed") { Date().timeIntervalSince(healed) > 2 }
         try cluster.kill(.all)
-        for node in [2, 3] { try cluster.endLog(of: node, at: cluster.logOffset(of: payment, on: node)) }
+        try cluster.endLog(of: 2, at: cluster.logOffset(of: payment, on: 2))
+        try cluster.endLog(of: 3, at: end)
         try cluster.mustRun(["cluster", "restart", "2,3"])
         try eventually("another payment takes its place") { try cluster.submit(Payment(sequence: 2)).code == 0 }
         try cluster.restart(.node(1))
         let halted = "its log contradicts what was committed"
-        try cluster.awaitHealth("degraded: node 1 is not voting in shard 1\n  \(halted):", code: 4)
-        try cluster.expectOut(1, of: ["1"], why: halted)
+        // The recovery of node 3 has added entries to the directory too.
+        try cluster.awaitHealth("degraded: node 1 is not voting in the directory and shard 1\n  \(halted):", code: 4)
+        try cluster.expectOut(1, of: ["directory", "1"], why: halted)
         #expect(cluster.log(of: 1).contains("event=replica_halted"))
         // The status names this command.
         try cluster.mustRun(["cluster", "restart", "1", "--wipe"])
