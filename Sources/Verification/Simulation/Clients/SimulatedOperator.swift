@@ -28,10 +28,7 @@ struct SimulatedOperator {
             if random.below(100) < parameters.poorParticipants { lowerCap(&participant, to: 200_000) }
             changes.append(.participant(participant))
         }
-        if parameters.hasSettlement {
-            changes.append(
-                .participant(Participant(id: parameters.agent, kind: .settlementAgent, currency: 156, netDebitCap: 0)))
-        }
+        if parameters.hasSettlement { addAgent() }
         changes.append(
             .participant(Participant(id: parameters.indirect, kind: .indirect, currency: 156, netDebitCap: 1 << 50)))
         changes.append(
@@ -42,6 +39,11 @@ struct SimulatedOperator {
         if parameters.hasHostile { changes += HostileParticipant.victims.map { Self.hostile(over: $0, .active) } }
         changes.append(merchant())
         if parameters.hasBlocks { changeBlocks() }
+    }
+
+    mutating func addAgent() {
+        let agent = Participant(id: parameters.agent, kind: .settlementAgent, currency: 156, netDebitCap: 0)
+        changes.append(.participant(agent))
     }
 
     /// These banks decide for themselves what the first participant may debit.

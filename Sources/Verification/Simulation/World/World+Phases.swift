@@ -147,6 +147,12 @@ extension World {
     /// In some worlds, participants pay only what they have prefunded. Waits until they have prefunded enough.
     private func prefundsEnough() -> Bool {
         guard parameters.isPrefunded else { return true }
+        // The directory may have lost the agent. Then deposits were refused, and are made again when it is back.
+        if map.lostIn(.directory) > .zero {
+            simulatedOperator.addAgent()
+            _ = run(until: now + Self.healingTime) { self.simulatedOperator.changes.isEmpty && self.openOrders.isEmpty }
+            clients.last?.agent?.beginLiveness()
+        }
         if !run(until: now + Self.healingTime, { self.openOrders.isEmpty }), violation == nil {
             fail("Liveness", Self.liveness, openOrders.joined(separator: "; "))
         }
