@@ -20,9 +20,6 @@ extension RealProcesses {
         load.interrupt()
         backup.end()
         try cluster.down()
-        // The new machines have other addresses than the backup knows.
-        try cluster.mustRun(["cluster", "up", "--detach", "--ports", "7000"])
-        try cluster.down()
         for node in 1...3 { try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data") }
         let first = try #require(FileManager.default.contentsOfDirectory(atPath: target).filter { $0 > "log" }.min())
         let file = URL(filePath: "\(target)/\(first)")
@@ -34,8 +31,10 @@ extension RealProcesses {
         try bytes.write(to: file)
         let preview = try cluster.run("cluster", "init", "--restore", target)
         #expect(preview.code == 1 && preview.out.contains("the backup"), "\(preview)")
-        try cluster.mustRun(["cluster", "init", "--restore", target, "--accept-loss"])
+        // The new machines have other addresses than the backup knows.
+        try cluster.mustRun(["cluster", "init", "--restore", target, "--accept-loss", "--ports", "7000"])
         try cluster.upAgain()
+        #expect(try cluster.run("cluster", "status").out.contains(" 7011 "))
 
         let again = try cluster.submit(payment)
         #expect(again.json["status"] as? String == "duplicate", "\(again)")

@@ -142,13 +142,15 @@ extension RealProcesses {
         #expect([0, 130].contains(interrupted.code), "\(interrupted)")
         try cluster.mustRun(["cluster", "recover", "--accept-loss"])
         #expect(try cluster.submit(Payment(sequence: 9)).code == 0)
+        // Each shard has one replica now, and all of them are on a node that runs.
+        try cluster.settleDifference()
+        try cluster.awaitHealth("degraded: node 1 is stopped, and ", code: 4)
         // A disk that is found again contradicts the shards.
         try FileManager.default.moveItem(atPath: moved, toPath: data)
         let found = try cluster.run("cluster", "restart", "1")
         #expect(found.code == 78 && found.error.contains("suanpan cluster restart 1 --wipe"), "\(found)")
         try cluster.mustRun(["cluster", "restart", "1", "--wipe"])
         try cluster.restart(.node(2))
-        try cluster.settleDifference()
         try cluster.awaitHealth("healthy: ", code: 0)
         try cluster.awaitCaughtUp()
         try cluster.expectValid(journal: load.journal, acknowledged: try Journal.read(load.journal))

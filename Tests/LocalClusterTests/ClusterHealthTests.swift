@@ -113,6 +113,13 @@ struct ClusterHealthTests {
         #expect(status.health.text(in: here) == recover)
     }
 
+    @Test func aShardWithTooFewReplicasIsNeverHealthy() throws {
+        var status = try ClusterStatus.sample()
+        (status.shards[0].replicas, status.shards[0].absent) = ([2, 3], [1])
+        #expect(status.health.text(in: here) == "degraded: node 1 is catching up: wait\n")
+        #expect(!status.isOperational && status.table(in: here).contains("under-replicated  shard 1\n"))
+    }
+
     /// Whatever its state is, the usual advice for it does not help.
     @Test func aRevokedCertificateIsNamedWithTheCommandThatHelps() throws {
         var status = try ClusterStatus.sample()

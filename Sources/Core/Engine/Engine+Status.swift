@@ -35,7 +35,8 @@ extension Engine {
                 "most nodes belong to another founding of the cluster", do: anew)
         }
         if group.raft.awaitsRecovery, leaders[shard] == nil {
-            return NodeStatus.NotVoting("the shard's recovery is not finished", do: "suanpan cluster recover")
+            return NodeStatus.NotVoting(
+                "the shard's recovery is not finished", do: "repeat 'cluster recover' or 'cluster init --restore'")
         }
         let awaited = group.raft.awaitedForBootstrap
         if !awaited.isEmpty {

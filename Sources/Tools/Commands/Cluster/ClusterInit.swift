@@ -28,12 +28,15 @@ struct ClusterInit: AsyncParsableCommand {
     var restore: String?
     @Flag(help: "Restore, and lose what was decided after the backup's end.") var acceptLoss = false
     @Option(help: "For a restore on several machines: a node that does not come back.") var lost: [UInt32] = []
+    @Option(help: "For a restore on this machine: a new base port, as for 'cluster up'.") var ports: UInt16?
 
     private var workspace: Workspace { location.workspace }
 
     func run() async throws {
         if restore != nil { return try await resumable { try await restoreOnStartedNodes() } }
-        guard !acceptLoss, lost.isEmpty else { throw FlagError("--accept-loss and --lost need --restore") }
+        guard !acceptLoss, lost.isEmpty, ports == nil else {
+            throw FlagError("--accept-loss, --lost and --ports need --restore")
+        }
         let isNew = try await resumable {
             let isFounded = try await workspace.found(timeout: timeout.duration)
             // A local cluster gets its participants from 'cluster up'.
@@ -55,12 +58,17 @@ struct ClusterInit: AsyncParsableCommand {
 
     /// On this machine it starts the nodes itself, because 'cluster up' refuses a cluster that has lost all disks.
     private func restoreOnStartedNodes() async throws {
-        if try workspace.isElsewhere() { return try await restoreNow() }
+        let isElsewhere = try workspace.isElsewhere()
+        guard ports == nil || !isElsewhere && !workspace.isRunning else {
+            throw FlagError("--ports needs a cluster on this machine that is stopped")
+        }
+        if isElsewhere { return try await restoreNow() }
         if workspace.isRunning {
             try await SupervisorClient.noting(workspace).startAll(forRestore: true)
             return try await restoreNow()
         }
         try await Supervisor.run(workspace, creating: nil, cpus: nil, progress: { Terminal.note($0) }) { supervisor in
+            if let ports { try workspace.changePorts(base: ports) }
             try await supervisor.startAll(forRestore: true)
             try await restoreNow()
             try? await supervisor.awaitHealth(timeout: timeout.duration)

@@ -8,8 +8,9 @@ struct ClusterStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show the health of the cluster, its nodes and its shards.",
         discussion: """
-            Exit codes: 0 healthy (all replicas in sync, no blocker), 4 degraded (a replica is not voting or lacks \
-            runs, or some money cannot move), 5 down (some shards cannot clear payments). A replica that moves is no problem.
+            Exit codes: 0 healthy (all replicas in sync, no blocker), 4 degraded (a replica is absent, not voting or \
+            lacks runs, or some money cannot move), 5 down (some shards cannot clear payments). A replica that moves \
+            is no problem.
 
             Example:
               suanpan cluster status --shards

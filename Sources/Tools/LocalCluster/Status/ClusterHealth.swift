@@ -43,10 +43,11 @@ extension Workspace {
 }
 
 extension ClusterStatus {
-    /// The shards in which a node has a replica that is not voting.
+    /// The shards in which a node should vote, and does not.
     private func lost(_ node: Node) -> [UInt16] {
-        if node.state == .running { return node.notVoting.map(\.shard) }
-        return groups.filter { $0.replicas.contains(node.id) }.map(\.id)
+        let absent = groups.filter { $0.absent?.contains(node.id) == true }.map(\.id)
+        if node.state == .running { return absent + node.notVoting.map(\.shard) }
+        return absent + groups.filter { $0.replicas.contains(node.id) }.map(\.id)
     }
 
     /// Whether a node votes in all its shards, and has caught up with them.
@@ -55,7 +56,7 @@ extension ClusterStatus {
     /// The nodes whose certificates the others accept. Only they can follow the advice that is usual for their state.
     private var accepted: [Node] { nodes.filter { $0.certificate == nil } }
 
-    /// The shards in which some replica is not voting.
+    /// The shards in which some replica is absent, or not voting.
     package var underReplicated: Set<UInt16> { Set(nodes.flatMap { lost($0) }) }
 
     package var health: ClusterHealth {
@@ -93,7 +94,9 @@ extension ClusterStatus {
             }
         }
         reasons += silenceReasons + diskReasons + dayReasons + notVotingReasons
-        reasons += line("catching up") { $0.notVoting.isEmpty && isBehind($0) && fetchingRuns($0).isEmpty }
+        reasons += line("catching up") {
+            $0.state == .running && $0.notVoting.isEmpty && !isInSync($0) && fetchingRuns($0).isEmpty
+        }
         for node in accepted where !fetchingRuns(node).isEmpty {
             let shards = ShardList(fetchingRuns(node))
             reasons.append("node \(node.id) lacks runs or old entries of \(shards.named), and fetches them: wait")

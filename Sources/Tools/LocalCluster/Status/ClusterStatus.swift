@@ -63,6 +63,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         /// The nodes with a replica, according to the leader. Without a leader, according to the voter that has
         /// committed most, or else to the topology. While a replica moves, the old one counts until the new one votes.
         package var replicas: [UInt32]
+        /// The nodes that are still to get a replica, if the group has too few, as after a recovery; otherwise `nil`.
+        package var absent: [UInt32]?
         /// The version of the directory that the leader of this group has applied.
         package var directoryVersion: UInt64
         /// The first and the last open business day, as the leader knows them. `nil` = no day is open, or the group is
@@ -166,7 +168,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
             let own = (report?.shards ?? []).filter { shard in
                 let group = groups.first { $0.id == shard.id }
                 return group?.leader == nil || group?.replicas.contains(node.id.rawValue) == true
-                    || group?.replicas.count ?? 0 < topology.placements[0].nodes.count
+                    || group?.absent != nil
             }
             let lacking = own.filter { shard in
                 func missing(_ node: NodeStatus?) -> Int {
@@ -245,12 +247,13 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         let isAsWanted = best.isEmpty || Set(best.map(\.node)) == Set(placement.nodes.map(\.rawValue))
         let members = leader?.shard.replicas ?? (isAsWanted ? nil : best)
         let voters = members?.filter { $0.part == "voter" } ?? []
-        let replicas = voters.count >= placement.nodes.count ? voters : members
+        let wanted = placement.nodes.map(\.rawValue)
+        let replicas = (voters.count >= wanted.count ? voters : members)?.map(\.node) ?? wanted
         return Group(
             id: placement.shard.rawValue, leader: leader.flatMap { $0.shard.term == term ? $0.node : nil }, term: term,
             commit: leader?.shard.commit ?? views.map(\.shard.commit).max() ?? 0,
             applied: leader?.shard.applied ?? views.map(\.shard.applied).max() ?? 0,
-            replicas: replicas?.map(\.node) ?? placement.nodes.map(\.rawValue),
+            replicas: replicas, absent: replicas.count < wanted.count ? wanted.filter { !replicas.contains($0) } : nil,
             directoryVersion: leader?.shard.directoryVersion ?? views.map(\.shard.directoryVersion).max() ?? 0,
             openDays: leader?.shard.openDays, failoverMs: leader?.shard.failoverMs)
     }
