@@ -1,4 +1,5 @@
 import ClearingModel
+import Raft
 import Testing
 
 /// One test per rule of Ongaro's thesis, "Consensus: Bridging Theory and Practice", beyond the paper.
@@ -80,6 +81,30 @@ struct RaftThesisTests {
         #expect(cluster.leader == replica(2) || cluster.leader == replica(3))
         cluster.run(.seconds(3))
         #expect(cluster[1].role == .follower, "a removed replica does not campaign")
+    }
+
+    @Test(
+        "thesis §4.2.2: after a restart it still campaigns, however late it had joined", arguments: [1, 3] as [UInt32])
+    func removesItselfAndRestarts(founders: UInt32) {
+        let (cluster, joiner) = (ReplicaGroup(founders), founders + 1)
+        cluster.elect(1)
+        cluster.addStranger(replica(joiner))
+        for change in [.addLearner(replica(joiner)), .promote(replica(joiner))] as [MembershipChange] {
+            cluster.change(1, change)
+            cluster.run(.milliseconds(200))
+        }
+        cluster.transfer(1, to: joiner)
+        cluster.run(.milliseconds(200))
+        cluster.change(joiner, .remove(replica(joiner)))
+        cluster.sync(replica(joiner))
+        cluster.crash(replica(joiner))
+        cluster.network.removeAll()
+        // The others cannot elect anybody without its vote, and its log is newer.
+        if founders > 1 { cluster.crash(replica(founders)) }
+        cluster.restart(replica(joiner))
+        #expect(!cluster[joiner].membership.contains(replica(joiner)))
+        cluster.run(.seconds(5))
+        #expect(cluster.leader != nil && !cluster[1].committedMembership.contains(replica(joiner)))
     }
 
     @Test("thesis §4.2.3: a removed replica that missed its removal disturbs nobody, and learns")

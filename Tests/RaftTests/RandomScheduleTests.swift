@@ -258,7 +258,7 @@ final class RandomSchedule {
         // Beside a replica that may not campaign a leader that removed itself, and fell, may be the only other one that
         // has its newest entries; it campaigns no more (docs/internals/decisions/0003-fault-budget.md).
         if case .remove = change, victim != nil, id == leader { return }
-        if case .remove = change, membership.voters.count <= (victim == nil ? 2 : 3) { return }
+        if case .remove = change, victim != nil, membership.voters.count <= 3 { return }
         cluster.change(leader.node.rawValue, change)
     }
 

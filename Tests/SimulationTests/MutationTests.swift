@@ -78,6 +78,7 @@ struct MutationTests {
         KnownBug(mutation: "closeBeforeTotals", seed: 13, seconds: 10, foundBy: ["LedgerModel", "NetPositions"]),
         KnownBug(mutation: "bookAgain", seed: 5, seconds: 10, foundBy: ["MoneyAtCentralBank", "NoWindowRefused"]),
         KnownBug(mutation: "checkPaidWithdrawal", seed: 389, seconds: 10, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "leaverNeverCampaigns", seed: 640_421, seconds: 10, foundBy: ["Liveness"]),
     ]
 
     /// A change of the world moves the seed: the search begins at the one written down, which saves time, and goes on

@@ -110,6 +110,8 @@
         case bookAgain
         /// A withdrawal that was paid out needs cover like a new one.
         case checkPaidWithdrawal
+        /// A leader that has removed itself does not campaign, although only its log has that change.
+        case leaverNeverCampaigns
 
         /// The bug that this process contains. Set it once, before anything else runs.
         nonisolated(unsafe) public static var active: Mutation?

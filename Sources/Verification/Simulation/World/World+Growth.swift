@@ -138,10 +138,16 @@ extension World {
     func moveVictims(_ fault: PlannedFault) {
         var random = SeededRandom(seed: fault.seed ^ 0x71C7_1A50)
         guard !parameters.isBeyondBudget, random.oneIn(2), hasAllVoters,
-            victims.allSatisfy({ machines[$0].isDeadForEver || isWhole(machines[$0]) })
+            victims.allSatisfy({ machines[$0].isDeadForEver || isWhole(machines[$0]) && !awaitsWitness(machines[$0]) })
         else { return }
         victims = Self.draw(parameters.budget, of: living.map(\.position), &random)
         trace.add(.notice, at: now, node: fault.node, 0, "victims \(victims.map { $0 + 1 })")
+    }
+
+    /// Whether a peer may still tell a repaired node that its disk has lost writes. That fences its replicas again.
+    private func awaitsWitness(_ machine: Machine) -> Bool {
+        guard checker.track(machine.node)?.wasDamaged == true, let engine = machine.engine else { return false }
+        return living.contains { $0 !== machine && $0.engine != nil && !engine.isConnected(to: $0.node) }
     }
 
     /// Whether every shard has as many voters as it should, and no member whose disk is lost.

@@ -47,7 +47,7 @@ extension World {
         }
     }
 
-    /// Whether every shard has a voter elsewhere that has an undamaged disk, and has copied all runs.
+    /// Whether every shard has a voter elsewhere that has an undamaged disk, and has copied all runs and entries.
     private func maySurvive(without lost: [Int]) -> Bool {
         guard !lost.isEmpty, disaster.imageEpoch == nil, machines.allSatisfy({ $0.unmounted == nil }) else {
             return false
@@ -58,6 +58,7 @@ extension World {
                 return one.replica == voter && !lost.contains(one.position) && !one.isDeadForEver && !one.isDamaged
                     && !isReplaced(one) && checker.track(one.node)?.wasDamaged == false
                     && one.engine?.missingRunRecords(of: shard) ?? 0 == 0
+                    && one.engine?.missingEntries.contains { $0.shard == shard } != true
             }
         }
     }

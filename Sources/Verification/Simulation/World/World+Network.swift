@@ -36,6 +36,8 @@ extension World {
         let link = links[index]
         guard let caller = machines[link.second].engine, link.wire == nil else { return }
         let called = machines[link.first].node
+        // A handshake that is still under way ends here, also one of the node's last process.
+        links[index].attempt += 1
         // Old images must not form a quorum before they have entered the next epoch.
         let isKeptApart = caller.map.epoch == disaster.imageEpoch
         if isKeptApart || caller.isConnected(to: called) || caller.isDropped || caller.map.topology.node(called) == nil
@@ -43,7 +45,6 @@ extension World {
             links[index].failures = 0
             return redial(index, after: 500_000)
         }
-        links[index].attempt += 1
         if network.isPartitioned(link.first, link.second) {
             // Nobody answers, so the attempt times out.
             links[index].isWaiting = true
