@@ -79,6 +79,7 @@ struct MutationTests {
         KnownBug(mutation: "bookAgain", seed: 5, seconds: 10, foundBy: ["MoneyAtCentralBank", "NoWindowRefused"]),
         KnownBug(mutation: "checkPaidWithdrawal", seed: 389, seconds: 10, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "leaverNeverCampaigns", seed: 640_421, seconds: 10, foundBy: ["Liveness"]),
+        KnownBug(mutation: "forgetsLaterDay", seed: 654_747, seconds: 10, foundBy: ["AcknowledgedOutcomes"]),
     ]
 
     /// A change of the world moves the seed: the search begins at the one written down, which saves time, and goes on

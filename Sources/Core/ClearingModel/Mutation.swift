@@ -112,6 +112,8 @@
         case checkPaidWithdrawal
         /// A leader that has removed itself does not campaign, although only its log has that change.
         case leaverNeverCampaigns
+        /// A closed day is forgotten while an earlier one is still open.
+        case forgetsLaterDay
 
         /// The bug that this process contains. Set it once, before anything else runs.
         nonisolated(unsafe) public static var active: Mutation?

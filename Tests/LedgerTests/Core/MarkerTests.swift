@@ -39,4 +39,30 @@ struct MarkerTests {
         pass(days[4])
         #expect(driver.ledger.retainedDays == [days[4]])
     }
+
+    /// A day that is neither would look as if nothing had been decided in it, and its payers would pay again.
+    @Test(
+        "in whatever order days are settled and closed, each one is kept or expired",
+        arguments: orders, orders)
+    func outOfOrder(paid: [Int], closed: [Int]) {
+        for (retained, settled) in [(0, 1), (0, 2), (1, 1), (1, 2), (1, 3)] as [(Int, UInt32)] {
+            let driver = ShardDriver(options: LedgerOptions(retainedClosedDays: retained))
+            driver.load([bank(1), bank(2)])
+            let days = (0..<3).map { BusinessDay(testDay.rawValue + $0) }
+            for day in days { driver.open(day) }
+            for (window, position) in zip(UInt32(2)..., paid) {
+                #expect(driver.decide(payment(1, 2, 1, sequence: 1, day: days[position])).outcome == .accepted)
+                driver.setWindows(open: window)
+            }
+            driver.setWindows(open: 5, settled: settled)
+            for position in closed {
+                driver.entry { _ = $0.add(Marker.closeDay(days[position])) }
+                let kept = driver.ledger.retainedDays + driver.ledger.openDays
+                #expect(days.allSatisfy { kept.contains($0) != driver.ledger.isExpired($0) }, "kept: \(kept)")
+            }
+            if settled == 3 { #expect(driver.ledger.retainedDays == [days[2]]) }
+        }
+    }
+
+    private static let orders = [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]]
 }

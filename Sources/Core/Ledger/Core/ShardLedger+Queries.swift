@@ -18,8 +18,8 @@ extension ShardLedger {
 
     /// Whether the shard can say nothing about the ids of a day, because it no longer keeps the day's index.
     ///
-    /// The shard always forgets the earliest closed day. So a day without an index that is later than a closed day was
-    /// never opened, and nothing was decided in it.
+    /// The shard only ever forgets the earliest day that it has. So a day without an index that is later than a closed
+    /// day was never opened, and nothing was decided in it.
     package func isExpired(_ day: BusinessDay) -> Bool {
         guard day <= newestDay, keptDay(day) == nil else { return false }
         return closedDays.first.map { day < $0.day } ?? true
