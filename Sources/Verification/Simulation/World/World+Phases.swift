@@ -146,10 +146,11 @@ extension World {
 
     /// In some worlds, participants pay only what they have prefunded. Waits until they have prefunded enough.
     private func prefundsEnough() -> Bool {
-        guard parameters.isPrefunded else { return true }
         // The directory may have lost the agent. Then deposits were refused, and are made again when it is back.
-        if map.lostIn(.directory) > .zero {
-            simulatedOperator.addAgent()
+        let mayLackAgent = parameters.hasSettlement && map.lostIn(.directory) > .zero
+        if mayLackAgent { simulatedOperator.addAgent() }
+        guard parameters.isPrefunded else { return true }
+        if mayLackAgent {
             _ = run(until: now + Self.healingTime) { self.simulatedOperator.changes.isEmpty && self.openOrders.isEmpty }
             clients.last?.agent?.beginLiveness()
         }
