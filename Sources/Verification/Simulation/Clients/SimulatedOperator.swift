@@ -211,7 +211,10 @@ extension World {
         // Changes without an acknowledgement are sent again. Each change contains the new state of a participant, so it
         // is idempotent.
         if let reply = call.result.reply(as: DirectoryChangeReply.self) {
-            if reply.failures.contains(where: { $0.error != .identifierTaken }) {
+            // A recovered directory may have lost the participant that a change names.
+            let hasLost = map.lostIn(.directory) > .zero
+            let errors = reply.failures.map(\.error)
+            if !errors.allSatisfy({ $0 == .identifierTaken || hasLost && $0 == .unknownParticipant }) {
                 fail("DirectoryTakesChanges", "the directory accepts every valid change", "\(reply.failures)")
             }
             simulatedOperator.version = max(simulatedOperator.version, reply.version)
