@@ -60,7 +60,7 @@ struct ClusterInit: AsyncParsableCommand {
     private func restoreOnStartedNodes() async throws {
         let isElsewhere = try workspace.isElsewhere()
         guard ports == nil || !isElsewhere && !workspace.isRunning else {
-            throw FlagError("--ports needs a cluster on this machine that is stopped")
+            throw FlagError("--ports needs a local cluster that is stopped: run 'suanpan cluster down', or omit it")
         }
         if isElsewhere { return try await restoreNow() }
         if workspace.isRunning {
