@@ -1,63 +1,225 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// Settings of every Swift target of ours: language mode 6 comes from the tools version, warnings are errors.
+// MARK: - The design
+
+/// The targets, in layers from the bottom up. Each names exactly what it imports, and that stands earlier in the list.
+/// `LayerTests` checks both. The folder `Ledger` becomes the module `SuanpanLedger`.
 ///
-/// With SUANPAN_MUTATIONS in the environment the known bugs of `Mutation` are compiled in. Only tests of the simulator
-/// use such a build.
-let strict: [SwiftSetting] =
-    [.treatAllWarnings(as: .error)]
-    + (Context.environment["SUANPAN_MUTATIONS"] == nil ? [] : [.define("SUANPAN_MUTATIONS")])
+/// A `library` is optimised. A `coldLibrary` is optimised only in `make release` and for profiles, because it compiles
+/// four times as fast without. Code that runs for each payment of the peak belongs in a `library`.
+let sources: [Target] = [
+    // Sans-IO: no clock, socket, file, thread or random source.
+    cLibrary("Core/CChecksum"),
+    library("Core/ClearingModel"),
+    library("Core/Wire", imports: "CChecksum", "ClearingModel"),
+    library("Core/FileFormats", imports: "ClearingModel", "Wire"),
+    library("Core/Ledger", imports: "ClearingModel", "Wire"),
+    library("Core/Meters", imports: "ClearingModel", "Wire"),
+    library("Core/Raft", imports: "ClearingModel", "Wire", "DequeModule"),
+    library("Core/Growth", imports: "ClearingModel", "Wire"),
+    library("Core/LogStore", imports: "ClearingModel", "FileFormats", "Ledger", "Raft", "Wire"),
+    library("Core/Backup", imports: "ClearingModel", "FileFormats", "Growth", "Ledger", "LogStore", "Raft", "Wire"),
+    library(
+        "Core/Engine", imports: "Backup", "ClearingModel", "FileFormats", "Growth", "Ledger", "LogStore", "Meters",
+        "Raft", "Wire", "DequeModule"),
 
-/// For tests only. Without optimisation they compile three times as fast.
-let unoptimised = strict + [.unsafeFlags(["-Onone"], .when(configuration: .release))]
+    // Text, configuration, databases and the C libraries.
+    systemLibrary("Support/CEmbedded"),
+    cLibrary("Support/CEmbeddedFiles", headers: ".", exclude: ["console", "gateway"]),
+    systemLibrary("Support/CLibPQ", pkgConfig: "libpq", apt: "libpq-dev"),
+    systemLibrary("Support/CLibXML2", pkgConfig: "libxml-2.0", apt: "libxml2-dev"),
+    systemLibrary("Support/COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
+    cLibrary("Support/CPlatform"),
+    systemLibrary("Support/CQREncode", pkgConfig: "libqrencode", apt: "libqrencode-dev"),
+    systemLibrary("Support/CSQLite", pkgConfig: "sqlite3", apt: "libsqlite3-dev"),
+    library("Support/Text", imports: "ClearingModel"),
+    library("Support/Digests", imports: "COpenSSL", "ClearingModel"),
+    library("Support/SQL", imports: "CLibPQ", "CSQLite"),
+    coldLibrary("Support/Reports", imports: "Text"),
+    library("Support/Embedded", imports: "CEmbedded", "Text", "Mustache"),
+    coldLibrary("Support/Configuration", imports: "ClearingModel", "Text", "Yams"),
+    coldLibrary("Support/Faults", imports: "ClearingModel", "Configuration", "Text", "Yams"),
+    library("Support/CommandSupport", imports: "CPlatform", "Text"),
 
-/// The package of each module that is not ours.
-let packages = [
-    "ArgumentParser": "swift-argument-parser", "AsyncAlgorithms": "swift-async-algorithms",
-    "DequeModule": "swift-collections", "Histogram": "hdrhistogram-swift", "Logging": "swift-log",
-    "Mustache": "swift-mustache", "NIOCore": "swift-nio", "NIOEmbedded": "swift-nio", "NIOHTTP1": "swift-nio",
-    "NIOPosix": "swift-nio", "ServiceLifecycle": "swift-service-lifecycle", "Subprocess": "swift-subprocess",
-    "SystemPackage": "swift-system", "UnixSignals": "swift-service-lifecycle", "Yams": "Yams",
+    // Connections, and what every server process has: a log and an admin port.
+    library("Network/TLS", imports: "COpenSSL", "ClearingModel", "Wire", "NIOCore", "NIOPosix"),
+    library("Network/HTTP", imports: "TLS", "Wire", "NIOCore", "NIOHTTP1", "NIOPosix"),
+    library(
+        "Network/Service", imports: "CPlatform", "ClearingModel", "HTTP", "TLS", "Text", "Wire", "DequeModule",
+        "Logging", "NIOCore", "NIOPosix"),
+
+    // Routing and retries, and the public library on top of them.
+    library("Client/ClientCore", imports: "ClearingModel", "Wire"),
+    library(
+        "Client/SuanpanClient", imports: "CPlatform", "ClearingModel", "ClientCore", "TLS", "Wire", "NIOCore",
+        "NIOPosix"),
+
+    // The business rules outside the ledger.
+    library("Clearing/Settlement", imports: "ClearingModel", "ClientCore", "Text", "Wire"),
+    coldLibrary("Clearing/Codes", imports: "CQREncode", "ClearingModel", "Digests", "Text"),
+    coldLibrary("Clearing/FX", imports: "ClearingModel", "ClientCore", "SQL", "Text", "Wire"),
+    library("Clearing/ISO20022", imports: "CLibXML2", "ClearingModel", "Digests", "Settlement", "Text"),
+
+    // The processes of a network.
+    library(
+        "Services/Node", imports: "CPlatform", "ClearingModel", "Engine", "FileFormats", "HTTP", "LogStore", "Meters",
+        "Service", "TLS", "Text", "Wire", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"),
+    library("Services/GatewayModel", imports: "ClearingModel", "Codes", "Digests", "Text"),
+    library("Services/GatewayStore", imports: "ClearingModel", "ClientCore", "Digests", "SQL", "Wire"),
+    library(
+        "Services/Gateway", imports: "CPlatform", "ClearingModel", "ClientCore", "Codes", "Digests", "Embedded", "FX",
+        "GatewayModel", "GatewayStore", "HTTP", "ISO20022", "Meters", "SQL", "Settlement", "SuanpanClient", "TLS",
+        "Text", "Wire", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "ServiceLifecycle"),
+    coldLibrary(
+        "Services/Cards", imports: "ClearingModel", "HTTP", "Meters", "SQL", "SuanpanClient", "TLS", "Text", "Wire",
+        "DequeModule", "Logging", "NIOCore", "NIOPosix"),
+    library("Services/ArchiveRows", imports: "ClearingModel", "ClientCore", "Text", "Wire"),
+    coldLibrary(
+        "Services/Oversight", imports: "ArchiveRows", "ClearingModel", "ClientCore", "Digests", "Embedded", "Reports",
+        "SuanpanClient", "Text", "Wire", "NIOPosix", "Subprocess", "SystemPackage"),
+
+    // What an operator does to a cluster.
+    coldLibrary(
+        "Operations/LocalCluster", imports: "CPlatform", "ClearingModel", "ClientCore", "Codes", "CommandSupport",
+        "Configuration", "Digests", "FX", "Faults", "FileFormats", "Growth", "HTTP", "Settlement", "SuanpanClient",
+        "TLS", "Text", "Wire", "AsyncAlgorithms", "NIOCore", "NIOPosix", "ServiceLifecycle", "Subprocess",
+        "SystemPackage"),
+    coldLibrary(
+        "Operations/Admin", imports: "Backup", "ClearingModel", "ClientCore", "Growth", "HTTP", "ISO20022",
+        "LocalCluster", "Meters", "Settlement", "SuanpanClient", "Text", "Wire", "NIOCore", "NIOPosix", "SystemPackage"),
+
+    // Independent checks of the core.
+    library("Verification/Audit", imports: "CChecksum", "ClearingModel", "Text"),
+    library(
+        "Verification/Simulation", imports: "Audit", "Backup", "ClearingModel", "ClientCore", "Engine", "FileFormats",
+        "Growth", "Ledger", "LogStore", "Raft", "Settlement", "Text", "Wire", "DequeModule"),
+    program(
+        "Verification/simulator", imports: "CPlatform", "ClearingModel", "CommandSupport", "Configuration", "Faults",
+        "Simulation", "Text", "ArgumentParser"),
+    program(
+        "Verification/microbench", imports: "CPlatform", "ClearingModel", "Ledger", "LogStore", "Raft", "TLS", "Wire",
+        "NIOCore"),
+
+    // Load, simulated parties and experiments.
+    library(
+        "Lab/Workload", imports: "CPlatform", "ClearingModel", "ClientCore", "SuanpanClient", "Text", "Wire",
+        "Histogram", "NIOCore", "NIOPosix"),
+    library(
+        "Lab/SimulatedBanks", imports: "ClearingModel", "ClientCore", "SuanpanClient", "Text", "Wire", "Workload",
+        "DequeModule", "NIOCore", "NIOPosix"),
+    coldLibrary(
+        "Lab/Experiments", imports: "Admin", "Audit", "ClearingModel", "ClientCore", "Configuration", "Embedded", "FX",
+        "Faults", "Growth", "HTTP", "LocalCluster", "Reports", "Settlement", "SimulatedBanks", "SuanpanClient", "Text",
+        "Wire", "Workload", "NIOCore", "ServiceLifecycle"),
+    coldLibrary(
+        "Lab/Console", imports: "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Embedded", "Faults",
+        "Growth", "HTTP", "LocalCluster", "Reports", "Settlement", "SuanpanClient", "Text", "Wire", "Workload",
+        "NIOCore", "NIOHTTP1", "NIOPosix"),
+
+    // The program.
+    coldLibrary(
+        "CLI/Commands", imports: "Admin", "Audit", "Backup", "Cards", "ClearingModel", "ClientCore", "Codes",
+        "CommandSupport", "Configuration", "Console", "Embedded", "Experiments", "FX", "Faults", "Gateway",
+        "GatewayModel", "GatewayStore", "Growth", "HTTP", "ISO20022", "LocalCluster", "Node", "Oversight", "Reports",
+        "SQL", "Service", "Settlement", "SimulatedBanks", "SuanpanClient", "TLS", "Text", "Wire", "Workload",
+        "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "ServiceLifecycle", "Subprocess", "UnixSignals"),
+    program("CLI/suanpan", imports: "Commands"),
+
+    example("Bank"),
+    example("Payer"),
 ]
 
-/// A target may also import what these modules import.
-func modules(_ names: [String]) -> [Target.Dependency] {
-    names.map { name in packages[name].map { .product(name: name, package: $0) } ?? .target(name: name) }
-}
+/// The tests, and the helpers that they share. Tests that run thousands of random histories are optimised.
+let tests: [Target] = [
+    testKit("TestKit", imports: "ClearingModel"),
+    testKit("LogTestKit", imports: "ClearingModel", "FileFormats", "Ledger", "LogStore", "Raft", "Wire"),
+    testKit(
+        "EngineTestKit", imports: "ClearingModel", "Engine", "Growth", "Ledger", "LogStore", "LogTestKit", "TestKit",
+        "Wire"),
 
-func name(_ path: String) -> String { String(path.split(separator: "/")[1]) }
+    test(
+        "AuditTests", imports: "Audit", "Backup", "ClearingModel", "FileFormats", "Ledger", "LogStore", "LogTestKit",
+        "Raft", "TestKit", "Text", "Wire"),
+    test("CardsTests", imports: "Cards", "ClearingModel", "SQL", "Wire", "NIOCore"),
+    test("ClearingModelTests", imports: "ClearingModel"),
+    test("ClientTests", imports: "ClearingModel", "ClientCore", "TestKit", "Wire"),
+    test(
+        "ClusterTests", imports: "COpenSSL", "ClearingModel", "Digests", "Engine", "Meters", "Node", "SuanpanClient",
+        "TLS", "TestKit", "Text", "Wire", "NIOCore", "Yams"),
+    test("CodesTests", imports: "ClearingModel", "Codes", "Text"),
+    test(
+        "CommandsTests", imports: "ClearingModel", "ClientCore", "Commands", "Experiments", "Faults", "LocalCluster",
+        "Settlement", "SuanpanClient", "Text", "Workload", "ArgumentParser"),
+    test(
+        "ConsoleTests", imports: "ClearingModel", "ClientCore", "Configuration", "Console", "Embedded", "Faults",
+        "HTTP", "LocalCluster", "Reports", "Settlement", "SuanpanClient", "TestKit", "Wire", "Workload", "NIOCore"),
+    test("EmbeddedTests", imports: "Embedded"),
+    test(
+        "EngineTests", imports: "Backup", "ClearingModel", "ClientCore", "Engine", "EngineTestKit", "FileFormats",
+        "Growth", "Ledger", "LogStore", "LogTestKit", "Meters", "Raft", "TestKit", "Wire"),
+    test(
+        "ExperimentsTests", imports: "Audit", "ClearingModel", "Experiments", "Faults", "LocalCluster", "Reports",
+        "Settlement", "TestKit", "Text", "Wire", "Workload"),
+    test(
+        "FXTests", imports: "ClearingModel", "ClientCore", "FX", "GatewayStore", "Ledger", "SQL", "TestKit", "Text",
+        "Wire"),
+    test("FaultsTests", imports: "ClearingModel", "Configuration", "Faults"),
+    test("GatewayModelTests", imports: "ClearingModel", "Digests", "GatewayModel", "Text"),
+    test(
+        "GatewayStoreTests", imports: "ClearingModel", "ClientCore", "Digests", "GatewayStore", "SQL", "TestKit", "Wire"
+    ),
+    test(
+        "GatewayTests", imports: "ClearingModel", "Gateway", "GatewayModel", "HTTP", "TLS", "Logging", "NIOCore",
+        "NIOPosix"),
+    test("GrowthTests", imports: "ClearingModel", "Growth", "Wire"),
+    test("HTTPTests", imports: "ClearingModel", "HTTP", "TLS", "NIOCore", "NIOHTTP1", "NIOPosix"),
+    test("ISO20022Tests", imports: "ClearingModel", "ISO20022"),
+    test("LedgerTests", imports: "ClearingModel", "Ledger", "TestKit", "Wire"),
+    test(
+        "LocalClusterTests", imports: "ClearingModel", "Configuration", "Digests", "Faults", "FileFormats",
+        "LocalCluster", "TLS", "Text", "Wire"),
+    test(
+        "LogStoreTests", isOptimised: true, imports: "ClearingModel", "FileFormats", "Ledger", "LogStore", "LogTestKit",
+        "Raft", "TestKit", "Wire"),
+    test(
+        "MonitoringTests", imports: "Admin", "Cards", "Embedded", "Engine", "Gateway", "Meters", "Node", "Text", "Yams"),
+    test(
+        "NodeTests", imports: "ClearingModel", "Engine", "FileFormats", "HTTP", "LogStore", "Meters", "Node", "Service",
+        "TLS", "TestKit", "Text", "Wire", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"),
+    test(
+        "OversightTests", imports: "ArchiveRows", "ClearingModel", "ClientCore", "Oversight", "Settlement", "Text",
+        "Wire"),
+    test("RaftTests", isOptimised: true, resources: [.copy("Scripts")], imports: "ClearingModel", "Raft", "Wire"),
+    test(
+        "SettlementTests", imports: "ClearingModel", "ClientCore", "ISO20022", "Ledger", "Settlement", "TestKit",
+        "Text", "Wire"),
+    test(
+        "SimulationTests", imports: "ClearingModel", "ClientCore", "Engine", "EngineTestKit", "FileFormats", "Ledger",
+        "LogStore", "LogTestKit", "Raft", "Simulation", "TestKit", "Wire"),
+    test("SourceTreeTests"),
+    test("TLSTests", imports: "COpenSSL", "ClearingModel", "TLS", "Wire", "NIOCore", "NIOEmbedded", "NIOPosix"),
+    test("TextTests", imports: "ClearingModel", "Text"),
+    test("WireTests", imports: "CChecksum", "ClearingModel", "Wire"),
+    test(
+        "WorkloadTests", imports: "ClearingModel", "ClientCore", "LocalCluster", "SimulatedBanks", "SuanpanClient",
+        "TLS", "TestKit", "Text", "Wire", "Workload", "NIOCore", "NIOPosix"),
+]
 
-func library(_ path: String, _ uses: [String]) -> Target {
-    .target(name: name(path), dependencies: modules(uses), path: "Sources/\(path)", swiftSettings: strict)
-}
+// MARK: - The package
 
-func program(_ path: String, _ uses: [String]) -> Target {
-    .executableTarget(name: name(path), dependencies: modules(uses), path: "Sources/\(path)", swiftSettings: strict)
-}
-
-func systemLibrary(_ path: String, pkgConfig: String, apt: String) -> Target {
-    .systemLibrary(name: name(path), path: "Sources/\(path)", pkgConfig: pkgConfig, providers: [.apt([apt])])
-}
-
-/// An example sees only what a program in another package sees.
-func example(_ folder: String) -> Target {
-    .executableTarget(
-        name: "example-\(folder.lowercased())", dependencies: ["SuanpanClient"], path: "docs/examples/\(folder)",
-        packageAccess: false, swiftSettings: strict)
-}
-
-func tests(
-    _ name: String, _ uses: [String], resources: [Resource] = [], settings: [SwiftSetting] = unoptimised
-) -> Target {
-    .testTarget(name: name, dependencies: modules(uses), resources: resources, swiftSettings: settings)
-}
+/// SwiftPM links all tests into one program. With SUANPAN_TESTS=Ledger,Wire that program has only these test targets.
+let selectedTests = Context.environment["SUANPAN_TESTS"]?.split(separator: ",").map { module("\($0)Tests") }
 
 let package = Package(
     name: "suanpan",
     products: [
-        .executable(name: "suanpan", targets: ["suanpan"]),
         .library(name: "SuanpanClient", targets: ["SuanpanClient"]),
+        .executable(name: "suanpan", targets: ["suanpan"]),
+        .executable(name: "simulator", targets: ["SuanpanSimulator"]),
+        .executable(name: "microbench", targets: ["SuanpanMicrobench"]),
+        .executable(name: "example-bank", targets: ["SuanpanExampleBank"]),
+        .executable(name: "example-payer", targets: ["SuanpanExamplePayer"]),
     ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
@@ -72,127 +234,26 @@ let package = Package(
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", from: "0.2.0"),
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
     ],
-    targets: [
-        .target(name: "CChecksum", path: "Sources/Core/CChecksum"),
-        library("Core/ClearingModel", []),
-        library("Core/Wire", ["CChecksum", "ClearingModel"]),
-        library("Core/Ledger", ["Wire"]),
-        library("Core/Meters", ["Wire"]),
-        library("Core/Raft", ["Wire", "DequeModule"]),
-        library("Core/Growth", ["Wire"]),
-        library("Core/LogStore", ["Ledger", "Raft"]),
-        library("Core/Backup", ["Growth", "LogStore"]),
-        library("Core/Engine", ["Backup", "Meters"]),
-
-        systemLibrary("Server/COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
-        .target(name: "CPlatform", path: "Sources/Server/CPlatform"),
-        library("Server/Configuration", ["Text", "Yams"]),
-        library("Server/TLS", ["COpenSSL", "Wire", "NIOCore", "NIOPosix"]),
-        library("Server/HTTP", ["TLS", "NIOHTTP1"]),
-        library("Server/Node", ["CPlatform", "Engine", "HTTP", "Text", "Logging"]),
-
-        library("Client/Client", ["Wire"]),
-        library("Client/SuanpanClient", ["CPlatform", "Client", "TLS"]),
-
-        systemLibrary("Clearing/CLibPQ", pkgConfig: "libpq", apt: "libpq-dev"),
-        systemLibrary("Clearing/CLibXML2", pkgConfig: "libxml-2.0", apt: "libxml2-dev"),
-        systemLibrary("Clearing/CQREncode", pkgConfig: "libqrencode", apt: "libqrencode-dev"),
-        systemLibrary("Clearing/CSQLite", pkgConfig: "sqlite3", apt: "libsqlite3-dev"),
-        library("Clearing/FX", ["Client", "Text"]),
-        library("Clearing/Settlement", ["Client", "Ledger", "Text"]),
-        library("Clearing/Codes", ["CQREncode", "TLS", "Text"]),
-        library("Clearing/GatewayModel", ["Codes"]),
-        library("Clearing/GatewayStore", ["CLibPQ", "CSQLite", "FX", "TLS"]),
-        library("Clearing/ISO20022", ["CLibXML2", "Settlement", "TLS"]),
-        library("Clearing/Oversight", ["Embedded", "Reports", "SuanpanClient", "Subprocess", "SystemPackage"]),
-        library("Clearing/Cards", ["GatewayStore", "HTTP", "Meters", "SuanpanClient", "DequeModule", "Logging"]),
-        library(
-            "Clearing/Gateway",
-            [
-                "Embedded", "GatewayModel", "GatewayStore", "HTTP", "ISO20022", "Meters", "SuanpanClient", "Logging",
-                "ServiceLifecycle",
-            ]),
-        library("Clearing/Participants", ["ISO20022", "LocalCluster", "Workload"]),
-
-        library("Verification/Audit", ["CChecksum", "Text"]),
-        program("Verification/microbench", ["CPlatform", "LogStore", "TLS"]),
-        library("Verification/Simulation", ["Audit", "Engine", "Settlement"]),
-        program("Verification/simulator", ["CommandSupport", "Faults", "Simulation", "ArgumentParser"]),
-
-        .target(name: "CEmbedded", path: "Sources/Tools/CEmbedded", exclude: ["console", "gateway"]),
-        library("Tools/Text", ["ClearingModel"]),
-        library("Tools/Reports", ["Text"]),
-        library("Tools/CommandSupport", ["CPlatform", "Text"]),
-        library("Tools/Embedded", ["CEmbedded", "Text", "Mustache"]),
-        library("Tools/Faults", ["Configuration"]),
-        library("Tools/Workload", ["SuanpanClient", "Text", "Histogram"]),
-        library(
-            "Tools/LocalCluster",
-            [
-                "Codes", "CommandSupport", "FX", "Faults", "Growth", "HTTP", "LogStore", "Settlement", "SuanpanClient",
-                "AsyncAlgorithms", "ServiceLifecycle", "Subprocess", "SystemPackage",
-            ]),
-        library("Tools/Admin", ["Backup", "LocalCluster", "Meters"]),
-        library("Tools/Console", ["Embedded", "LocalCluster", "Reports", "Workload"]),
-        library("Tools/Experiments", ["Admin", "Audit", "Embedded", "Participants", "Reports"]),
-        library(
-            "Tools/Commands",
-            [
-                "Admin", "Cards", "Console", "Experiments", "Gateway", "Node", "Oversight", "ArgumentParser",
-                "UnixSignals",
-            ]),
-        program("Tools/suanpan", ["Commands"]),
-
-        example("Bank"),
-        example("Payer"),
-
-        // What tests share.
-        .target(name: "TestKit", dependencies: modules(["Engine"]), path: "Tests/TestKit", swiftSettings: strict),
-        // Two suites run thousands of random histories, and are optimised for that. ClusterTests starts real processes.
-        tests("AuditTests", ["Audit", "TestKit"]),
-        tests("CardsTests", ["Cards"]),
-        tests("ClearingModelTests", ["ClearingModel"]),
-        tests("ClientTests", ["Client", "TestKit"]),
-        tests("ClusterTests", ["Node", "SuanpanClient", "Yams"]),
-        tests("CodesTests", ["Codes"]),
-        tests("CommandsTests", ["Commands"]),
-        tests("ConsoleTests", ["Console", "TestKit"]),
-        tests("EmbeddedTests", ["Embedded"]),
-        tests("EngineTests", ["Client", "TestKit"]),
-        tests("ExperimentsTests", ["Experiments", "TestKit"]),
-        tests("FXTests", ["GatewayStore", "TestKit"]),
-        tests("FaultsTests", ["Faults"]),
-        tests("GatewayModelTests", ["GatewayModel"]),
-        tests("GatewayStoreTests", ["GatewayStore", "TestKit"]),
-        tests("GatewayTests", ["Gateway"]),
-        tests("GrowthTests", ["Growth"]),
-        tests("HTTPTests", ["HTTP"]),
-        tests("ISO20022Tests", ["ISO20022"]),
-        tests("LedgerTests", ["TestKit"]),
-        tests("LocalClusterTests", ["LocalCluster"]),
-        tests("LogStoreTests", ["TestKit"], settings: strict),
-        tests("MonitoringTests", ["Admin", "Cards", "Gateway", "Node", "Yams"]),
-        tests("NodeTests", ["Node", "TestKit"]),
-        tests("OversightTests", ["Oversight", "Settlement"]),
-        tests("RaftTests", ["Raft"], resources: [.copy("Scripts")], settings: strict),
-        tests("SettlementTests", ["ISO20022", "TestKit"]),
-        tests("SimulationTests", ["Simulation", "TestKit"]),
-        tests("TLSTests", ["TLS", "NIOEmbedded"]),
-        tests("TextTests", ["Text"]),
-        tests("WireTests", ["Wire"]),
-        tests("WorkloadTests", ["Participants", "TestKit"]),
-    ]
+    targets: sources + tests.filter { !$0.isTest || selectedTests?.contains($0.name) ?? true }
 )
 
 // SwiftPM rebuilds a target only if a direct dependency has changed. So each target also depends on what its
 // dependencies use. Otherwise an incremental build could link two layouts of one type, and corrupt memory.
+for target in package.targets where target.type != .system {
+    var seen: Set<String> = []
+    target.dependencies = dependencies(of: target, seen: &seen)
+    // Libraries know only the declaration of the embedded files. Programs and tests link their bytes.
+    if target.type != .regular, seen.contains(module("CEmbedded")) {
+        target.dependencies.append(dependency("CEmbeddedFiles"))
+    }
+}
+
 @MainActor func dependencies(of target: Target, seen: inout Set<String>) -> [Target.Dependency] {
     target.dependencies.flatMap { dependency -> [Target.Dependency] in
         switch dependency {
         case .targetItem(let name, _), .byNameItem(let name, _):
-            guard seen.insert(name).inserted, let used = package.targets.first(where: { $0.name == name }) else {
-                return []
-            }
+            guard seen.insert(name).inserted else { return [] }
+            guard let used = package.targets.first(where: { $0.name == name }) else { return [dependency] }
             return [dependency] + dependencies(of: used, seen: &seen)
         case .productItem(let name, _, _, _): return seen.insert(name).inserted ? [dependency] : []
         @unknown default: return [dependency]
@@ -200,7 +261,76 @@ let package = Package(
     }
 }
 
-for target in package.targets where target.type != .system {
-    var seen: Set<String> = []
-    target.dependencies = dependencies(of: target, seen: &seen)
+// MARK: - Names and settings
+
+/// The module of a folder. Module names must be unique among all packages of a program, so ours have a prefix:
+/// `Ledger` is `SuanpanLedger`, and `COpenSSL` is `CSuanpanOpenSSL`.
+func module(_ path: String) -> String {
+    let folder = String(path.split(separator: "/").last!)
+    if folder.lowercased().hasPrefix("suanpan") { return folder }
+    if folder.hasPrefix("C"), folder.prefix(2).allSatisfy(\.isUppercase) { return "CSuanpan\(folder.dropFirst())" }
+    return "Suanpan\(folder.prefix(1).uppercased())\(folder.dropFirst())"
+}
+
+func dependency(_ name: String) -> Target.Dependency {
+    let packages = [
+        "ArgumentParser": "swift-argument-parser", "AsyncAlgorithms": "swift-async-algorithms",
+        "DequeModule": "swift-collections", "Histogram": "hdrhistogram-swift", "Logging": "swift-log",
+        "Mustache": "swift-mustache", "NIOCore": "swift-nio", "NIOEmbedded": "swift-nio", "NIOHTTP1": "swift-nio",
+        "NIOPosix": "swift-nio", "ServiceLifecycle": "swift-service-lifecycle", "Subprocess": "swift-subprocess",
+        "SystemPackage": "swift-system", "UnixSignals": "swift-service-lifecycle", "Yams": "Yams",
+    ]
+    return packages[name].map { .product(name: name, package: $0) } ?? .target(name: module(name))
+}
+
+func settings(isOptimised: Bool) -> [SwiftSetting] {
+    let fast = ["-Onone", "-no-emit-module-separately-wmo"]
+    return [.treatAllWarnings(as: .error)] + (isOptimised ? [] : [.unsafeFlags(fast, .when(configuration: .release))])
+}
+
+func library(_ path: String, imports: String...) -> Target {
+    .target(
+        name: module(path), dependencies: imports.map(dependency), path: "Sources/\(path)",
+        swiftSettings: settings(isOptimised: true))
+}
+
+/// scripts/swift.sh sets the variable. A plain `swift build --configuration release` optimises everything.
+func coldLibrary(_ path: String, imports: String...) -> Target {
+    .target(
+        name: module(path), dependencies: imports.map(dependency), path: "Sources/\(path)",
+        swiftSettings: settings(isOptimised: Context.environment["SUANPAN_BUILD"] != "quick"))
+}
+
+func program(_ path: String, imports: String...) -> Target {
+    .executableTarget(
+        name: module(path), dependencies: imports.map(dependency), path: "Sources/\(path)",
+        swiftSettings: settings(isOptimised: true))
+}
+
+func cLibrary(_ path: String, headers: String = "include", exclude: [String] = []) -> Target {
+    .target(name: module(path), path: "Sources/\(path)", exclude: exclude, publicHeadersPath: headers)
+}
+
+func systemLibrary(_ path: String, pkgConfig: String? = nil, apt: String? = nil) -> Target {
+    .systemLibrary(
+        name: module(path), path: "Sources/\(path)", pkgConfig: pkgConfig, providers: apt.map { [.apt([$0])] })
+}
+
+/// An example sees only what a program in another package sees.
+func example(_ folder: String) -> Target {
+    .executableTarget(
+        name: module("Example\(folder)"), dependencies: ["SuanpanClient"], path: "docs/examples/\(folder)",
+        packageAccess: false, swiftSettings: settings(isOptimised: true))
+}
+
+func testKit(_ folder: String, imports: String...) -> Target {
+    .target(
+        name: module(folder), dependencies: imports.map(dependency), path: "Tests/\(folder)",
+        swiftSettings: settings(isOptimised: true))
+}
+
+func test(_ folder: String, isOptimised: Bool = false, resources: [Resource] = [], imports: String...) -> Target {
+    .testTarget(
+        name: module(folder), dependencies: imports.map(dependency), path: "Tests/\(folder)", resources: resources,
+        swiftSettings: settings(isOptimised: isOptimised))
 }

@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # Installs the chart, disturbs it under load, and checks every payment. It starts a Kubernetes of its own.
-# With IMAGE=REGISTRY/suanpan:TAG it uses that image on the Kubernetes of KUBECONFIG, which needs three zones. There it
-# makes a namespace, and cordons the machines of two zones for a minute.
+# With the argument REGISTRY/suanpan:TAG it uses that image on the Kubernetes of KUBECONFIG, which needs three zones.
+# There it makes a namespace, and cordons the machines of two zones for a minute.
 # shellcheck disable=SC2016
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/.."
-if [ -z "${IMAGE:-}" ]; then
+IMAGE=${1:-}
+if [ -z "$IMAGE" ]; then
     scripts/build.sh
-    IMAGE=registry.test/suanpan:test IS_OWN=1 exec scripts/with-kubernetes.sh scripts/kubernetes-test.sh
+    IS_OWN=1 exec scripts/with-kubernetes.sh scripts/kubernetes-test.sh registry.test/suanpan:test
 fi
 
 namespace=suanpan-test-$RANDOM

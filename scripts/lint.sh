@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Checks the formatting, the GitHub workflow if actionlint is installed, and the chart if Helm can be had.
+# Checks the formatting, the mutations, the GitHub workflow if actionlint is installed, and the chart if Helm can be had.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-scripts/prerequisites.sh
+scripts/prerequisites.sh python3:python3
+scripts/mutations.py check
 if command -v actionlint >/dev/null 2>&1; then actionlint .github/workflows/*.yml; fi
 if ! command -v helm >/dev/null && command -v micromamba >/dev/null; then
     PATH=$(scripts/kubernetes-tools.sh helm kubernetes-helm):$PATH

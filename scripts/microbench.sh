@@ -4,18 +4,16 @@
 # more.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-scripts/prerequisites.sh valgrind:valgrind strip:binutils
-swift build --configuration release --product microbench
+scripts/prerequisites.sh valgrind:valgrind
+scripts/swift.sh build --product microbench
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-# Valgrind cannot read the debug information that this compiler writes, so remove it.
-strip --strip-debug -o "$work/microbench" .build/release/microbench
 failed=0
 printf '%-14s %12s %8s\n' benchmark instructions limit
 while read -r name limit; do
     case $name in '' | '#'*) continue ;; esac
-    valgrind --tool=callgrind --callgrind-out-file=/dev/null --toggle-collect='$s10microbench8measuredyyyyXEF' \
-        "$work/microbench" "$name" >"$work/out" 2>&1 || { cat "$work/out" >&2; exit 1; }
+    valgrind --tool=callgrind --callgrind-out-file=/dev/null --toggle-collect='$s17SuanpanMicrobench8measuredyyyyXEF' \
+        .build/release/microbench "$name" >"$work/out" 2>&1 || { cat "$work/out" >&2; exit 1; }
     payments=$(awk '/ payments / { print $2 }' "$work/out")
     counted=$(awk '/Collected :/ { print $4 }' "$work/out")
     [ "${counted:-0}" -gt 0 ] || { echo "microbench: callgrind counted nothing for $name" >&2; exit 1; }

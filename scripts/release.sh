@@ -4,12 +4,10 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh strip:binutils
-unset SUANPAN_MUTATIONS
 fail() { echo "release: $*" >&2; exit 1; }
 
-# In a directory of its own, so that the next usual build does not begin anew.
-build=.build/static
-swift build --configuration release --product suanpan --static-swift-stdlib --scratch-path "$build"
+build=.build/full
+SUANPAN_BUILD=full scripts/swift.sh build --product suanpan --static-swift-stdlib
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

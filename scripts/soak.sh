@@ -7,12 +7,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh
-unset SUANPAN_MUTATIONS
 profile=$PWD/.build/soak/worlds.profdata
 
 # Usage: build DIRECTORY MORE_OPTIONS...
 build() {
-    swift build --configuration release --product simulator --scratch-path "$1" --static-swift-stdlib \
+    scripts/swift.sh build --product simulator --scratch-path "$1" --static-swift-stdlib \
         -Xcc -march=native -Xswiftc -enforce-exclusivity=unchecked -Xswiftc -cross-module-optimization \
         -Xswiftc -use-ld=lld -Xswiftc -Xfrontend -Xswiftc -assume-single-threaded "${@:2}"
 }

@@ -4,7 +4,6 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh python3:python3 java:default-jre-headless
 python3 -c 'import ensurepip' 2>/dev/null || scripts/prerequisites.sh /nonexistent:python3-venv
-scripts/duckdb.sh
 environment=$PWD/.build/spark
 if ! cmp -s scripts/spark-requirements.txt "$environment/requirements.txt"; then
     python3 -m venv "$environment"
@@ -14,6 +13,4 @@ fi
 # The test's archive is tiny.
 echo 'spark.sql.shuffle.partitions 2' >"$environment/spark-defaults.conf"
 export SPARK_CONF_DIR=$environment
-unset SUANPAN_MUTATIONS
-PATH=$environment/bin:$PATH SUANPAN_TEST_SPARK=1 exec swift test --configuration release --disable-testable-imports \
-    --disable-xctest --filter 'RuleTests/sparkFindsTheSameAlerts'
+PATH=$environment/bin:$PATH SUANPAN_TEST_SPARK=1 exec scripts/swift.sh test Oversight --filter sparkFindsTheSameAlerts

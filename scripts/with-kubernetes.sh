@@ -224,7 +224,7 @@ case ${1:?usage: with-kubernetes.sh COMMAND...} in
 --machine) machine "$2" ;;
 --control-plane) control_plane "${@:2}" ;;
 *)
-    other="To use another Kubernetes: make kubernetes-test IMAGE=REGISTRY/suanpan:TAG"
+    other="To use another Kubernetes: scripts/kubernetes-test.sh REGISTRY/suanpan:TAG"
     [ "$(id -u)" = 0 ] || fail "only root can start Kubernetes' containers. $other"
     [ -d /sys/fs/cgroup/cpuacct ] || fail "this Kubernetes needs cgroups of version 1. $other"
     "${isolated[@]}" true || fail "this machine allows no namespaces. $other"

@@ -13,9 +13,25 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  ci:
+  slices:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "names=$(scripts/verify.sh --list | jq --raw-input --null-input -c '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  verify:
+    needs: slices
+    strategy:
+      fail-fast: false
+      matrix:
+        slice: ${{ fromJSON(needs.slices.outputs.names) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
     container:
       # Debian 12, because scripts/prerequisites.sh installs Debian's packages: Chromium, Prometheus, Valgrind.
       image: swift:6.3-bookworm
@@ -28,5 +44,4 @@ jobs:
           persist-credentials: false
       - name: Install make
         run: apt-get update && apt-get install -y --no-install-recommends make
-      - name: Lint, test, simulate, inject faults
-        run: .ci/run
+      - run: make verify SLICE=${{ matrix.slice }}

@@ -1,6 +1,6 @@
-import ClearingModel
-import Raft
-import TestKit
+import SuanpanClearingModel
+import SuanpanLogTestKit
+import SuanpanRaft
 
 // Replicas that come and go.
 extension AuditedCluster {

@@ -1,7 +1,8 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanWire
 
 extension RunKind {
     fileprivate var words: Int { self == .ids ? 2 : 4 }

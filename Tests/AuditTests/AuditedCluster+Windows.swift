@@ -1,10 +1,10 @@
-import Audit
-import ClearingModel
-import Ledger
-import Raft
-import TestKit
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 // Windows, and money at the central bank.
 extension AuditedCluster {

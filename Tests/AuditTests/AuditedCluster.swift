@@ -1,11 +1,12 @@
-import Audit
-import ClearingModel
 import Glibc
-import Ledger
-import Raft
-import TestKit
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogTestKit
+import SuanpanRaft
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// Some nodes' data directories as a cluster would leave them: real ledgers decide, real logs write.
 ///

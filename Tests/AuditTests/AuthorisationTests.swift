@@ -1,10 +1,10 @@
-import Audit
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 /// Payments that ask a bank. The audit must decide them as the ledger does.
 struct AuthorisationTests {

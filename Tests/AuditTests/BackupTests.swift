@@ -1,12 +1,12 @@
-import Audit
-import Backup
-import ClearingModel
 import Glibc
-import Ledger
-import LogStore
-import TestKit
+import SuanpanAudit
+import SuanpanBackup
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// The real backup writes the files. The first node's log plays the cluster.
 struct BackupTests {

@@ -1,8 +1,8 @@
-import Audit
-import ClearingModel
-import LogStore
-import Raft
-import TestKit
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogTestKit
+import SuanpanRaft
 import Testing
 
 /// A disk as a follower of its log sees it.

@@ -1,9 +1,9 @@
-import Audit
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// An epoch explains what a loss leaves behind. Without one, the same is a problem.
 struct EpochTests {

@@ -1,9 +1,9 @@
-import Audit
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// Exchanges of two currencies. Provider 901 has euros, 902 is its participant for yuan, and shop 903 wants euros.
 struct ExchangeTests {

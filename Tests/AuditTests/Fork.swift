@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What is left where disks were lost, or brought back from an old image, and went on in a history of their own.
 struct Fork {

@@ -1,8 +1,8 @@
-import ClearingModel
-import Ledger
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 /// Whatever the bytes are, the audit ends with a verdict.
 struct FuzzTests {

@@ -1,5 +1,5 @@
-import Audit
-import ClearingModel
+import SuanpanAudit
+import SuanpanClearingModel
 import Testing
 
 /// Disks whose logs contradict each other: it is said in one line, and the history that answers clients counts.

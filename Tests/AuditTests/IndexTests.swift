@@ -1,8 +1,8 @@
-import Audit
-import ClearingModel
-import Ledger
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanWire
 import Testing
-import Wire
 
 /// Facts and runs. Before each test, a payment has failed and another one is refunded in part, all below the horizon.
 struct IndexTests {

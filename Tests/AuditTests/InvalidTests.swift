@@ -1,10 +1,10 @@
-import Audit
-import ClearingModel
-import Ledger
-import Raft
-import TestKit
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// What must not be, done on purpose: each is found, and named.
 struct InvalidTests {

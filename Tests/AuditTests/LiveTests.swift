@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 import Synchronization
 import Testing
 

@@ -1,8 +1,8 @@
-import Audit
-import ClearingModel
-import Ledger
-import LogStore
-import TestKit
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLedger
+import SuanpanTestKit
 import Testing
 
 /// Clusters whose replicas move. Nodes 1 to 3 have them at first.

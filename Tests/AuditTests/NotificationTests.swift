@@ -1,5 +1,5 @@
-import Audit
-import ClearingModel
+import SuanpanAudit
+import SuanpanClearingModel
 import Testing
 
 /// What subscribers have heard, compared with the log.

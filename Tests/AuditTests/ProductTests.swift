@@ -1,9 +1,9 @@
-import Audit
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// Notes and signings. The audit decides them as the ledger does.
 struct ProductTests {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
 import Testing
 
 /// A command is applied as a whole or not at all. So the audit's versions agree with the directory's only if both

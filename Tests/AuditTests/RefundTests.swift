@@ -1,10 +1,10 @@
-import Audit
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 /// Refunds. The audit decides them as the ledger does, and then compares them with the payments.
 struct RefundTests {

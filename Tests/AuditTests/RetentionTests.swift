@@ -1,8 +1,8 @@
-import ClearingModel
-import Ledger
-import Raft
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
 import Testing
-import Wire
 
 /// Logs whose oldest segments are past their retention: the replay starts from a checkpoint.
 struct RetentionTests {

@@ -1,6 +1,6 @@
-import Audit
-import ClearingModel
-import Ledger
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanLedger
 import Testing
 
 /// Audits of one day, and of one shard.

@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
 import Testing
 
 /// Data directories as they should be: the verdict is valid.

@@ -1,10 +1,10 @@
-import Audit
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 /// Windows that close and are settled, and money at the central bank.
 struct WindowTests {

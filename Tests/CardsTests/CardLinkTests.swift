@@ -1,10 +1,10 @@
-import Cards
-import ClearingModel
 import Foundation
-import GatewayStore
 import NIOCore
+import SuanpanCards
+import SuanpanClearingModel
+import SuanpanSQL
+import SuanpanWire
 import Testing
-import Wire
 
 /// Single rules of the link, with its real file.
 final class CardLinkTests {

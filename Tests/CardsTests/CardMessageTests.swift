@@ -1,5 +1,5 @@
-import Cards
-import ClearingModel
+import SuanpanCards
+import SuanpanClearingModel
 import Testing
 
 struct CardMessageTests {

@@ -1,7 +1,7 @@
-import Cards
-import ClearingModel
+import SuanpanCards
+import SuanpanClearingModel
+import SuanpanWire
 import Testing
-import Wire
 
 /// The real link and the simulated issuer, between a model of the ledger and a wire that loses, delays and repeats.
 struct CardWorldTests {

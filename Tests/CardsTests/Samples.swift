@@ -1,6 +1,6 @@
-import Cards
-import ClearingModel
-import Wire
+import SuanpanCards
+import SuanpanClearingModel
+import SuanpanWire
 
 let network = ParticipantID(3006)
 let acquirer = ParticipantID(1)

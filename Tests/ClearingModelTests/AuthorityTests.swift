@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 import Testing
 
 @Suite("What a certificate proves")

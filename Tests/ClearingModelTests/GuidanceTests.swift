@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 import Testing
 
 /// What a payer can do after a failure, until when, and with which payment.

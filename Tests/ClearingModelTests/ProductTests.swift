@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 import Testing
 
 @Suite("The typed bodies of products")

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 import Testing
 
 @Suite("Requests of many records")

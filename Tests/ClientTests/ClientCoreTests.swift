@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("The client's core against a scripted cluster")
 struct ClientCoreTests {

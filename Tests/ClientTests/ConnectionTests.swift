@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Connections of a client, and what may be in flight")
 struct ConnectionTests {

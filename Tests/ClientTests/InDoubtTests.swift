@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("An id whose day is not open yet, and that was sent more than once")
 struct InDoubtTests {

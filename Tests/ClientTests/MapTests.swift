@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("A client follows the cluster map")
 struct MapTests {

@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("A node that names the leader")
 struct RedirectTests {

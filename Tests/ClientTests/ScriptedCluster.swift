@@ -1,8 +1,8 @@
-import ClearingModel
-import Client
-import TestKit
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// A cluster in a few lines: decides every id once, gives duplicates the original decision, and injects faults.
 final class ScriptedCluster {

@@ -1,10 +1,10 @@
-import ClearingModel
 import Foundation
 import NIOCore
+import SuanpanClearingModel
+import SuanpanTLS
+import SuanpanWire
 import Synchronization
-import TLS
 import Testing
-import Wire
 
 /// One client does its worst, and others pay on.
 extension TimedProcesses {

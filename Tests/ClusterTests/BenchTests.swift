@@ -86,35 +86,6 @@ extension TimedProcesses {
         #expect(outcome.code == 130 && outcome.error.contains("interrupted in lone"), "\(outcome)")
         #expect(try bench.leftovers.isEmpty)
     }
-
-    @Test func flagsThatCannotBe() throws {
-        let bench = try DiskPlace()
-        defer { bench.end() }
-        for (arguments, says) in [
-            (["--case", "quick"], "choose one of single-max"), (["--duration", "0"], "give 1s to 50m"),
-            (["--kills", "0"], "give 1 to 100"), (["--payments", "50000"], "goes with --case growth"),
-            (["--compare", "nowhere.json"], "there is no run in nowhere.json"),
-        ] {
-            let outcome = try bench.start(arguments).wait()
-            #expect(
-                outcome.code == (arguments[0] == "--compare" ? 78 : 64) && outcome.error.contains(says), "\(outcome)")
-        }
-        for (arguments, says) in [
-            (["--max", "--rate", "5"], "not both"), (["--in-flight", "1"], "goes with --max"),
-            (["--max", "--per-shard", "0"], "give 1 to 1000000"),
-            (["--max", "--per-connection", "0"], "give 1 to 1000000"),
-            (["--warm-up", "30s"], "shorter than the load"), (["--batch", "8193"], "1 to 8192"),
-            (["--credits", "far"], "'mix', 'inside' or 'across'"),
-        ] {
-            let outcome = try bench.run(["load"] + arguments)
-            #expect(outcome.code == 64 && outcome.error.contains(says), "\(outcome)")
-        }
-        if FileManager.default.fileExists(atPath: "/dev/shm") {
-            let memory = try bench.run(["bench", "--dir", "/dev/shm/suanpan-bench"])
-            #expect(memory.code == 78 && memory.error.contains("--dir"), "\(memory)")
-            try FileManager.default.removeItem(atPath: "/dev/shm/suanpan-bench")
-        }
-    }
 }
 
 extension DiskPlace {

@@ -1,8 +1,8 @@
-import ClearingModel
 import Foundation
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
+import SuanpanWire
 import Testing
-import Wire
 
 extension RealProcesses {
     @Test func certificatesAreReadAgain() throws {

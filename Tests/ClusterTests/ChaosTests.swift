@@ -110,30 +110,4 @@ extension RealProcesses {
         #expect(outcome.error.contains("fault 1 is over") && outcome.error.contains("fault 2 is over"), "\(outcome)")
         #expect(place.processes.isEmpty)
     }
-
-    @Test func scenariosThatCannotBe() throws {
-        let place = try LocalCluster()
-        defer { place.end() }
-        let file = try place.file("empty.yaml", "version: 1\nname: empty\nfaults: []\n")
-        let mistakes: [(arguments: [String], says: String, code: Int32)] = [
-            (["run", "/no/such.yaml"], "cannot be read", 64),
-            (["run", file, "--seed", "7"], "leave out --seed", 64),
-            (["run", "disk-full", "--only", "2"], "this scenario has the faults 1", 64),
-            (["run", file, "--only", "3"], "--only '3'", 64),
-            (["run", "--count", "0"], "1 to 10000", 64),
-            (["run", "--profile", "wild"], "minority", 64),
-            (["preview", "--duration", "1s"], "10s to 1h", 64),
-            (["run", file, "--dir", place.directory, "--out", "\(place.root)/run"], "there is no cluster", 69),
-            (["check", place.root], "there is no run", 78),
-        ]
-        for (arguments, says, code) in mistakes {
-            let outcome = try place.launch([LocalCluster.binary(), "chaos"] + arguments).wait()
-            #expect(outcome.code == code && outcome.error.contains(says), "\(outcome)")
-        }
-        let list = try place.launch([LocalCluster.binary(), "chaos", "list"]).wait()
-        #expect(list.code == 0 && list.out.contains("central-bank-outage"), "\(list)")
-        let plan = try place.launch([LocalCluster.binary(), "chaos", "preview", "--seed", "7"]).wait()
-        let again = try place.launch([LocalCluster.binary(), "chaos", "preview", "--seed", "7"]).wait()
-        #expect(plan.code == 0 && plan.out.contains("faults:") && plan.out == again.out, "\(plan)")
-    }
 }

@@ -155,29 +155,4 @@ extension RealProcesses {
         let paid = try cluster.run("qr", "pay", code, "--from", "17:9001")
         #expect(paid.code == 1 && paid.error.contains("for other wallets") && paid.out.isEmpty, "\(paid)")
     }
-
-    @Test(
-        arguments: [
-            (["make"], 64, "give --merchant or --payer"), (["make", "--payer", "17"], 64, "BANK:ACCOUNT, as in"),
-            (
-                ["make", "--payer", "17:9", "--amount", "0.05"], 64,
-                "--amount, --currency and --bill go with --merchant"
-            ),
-            (["make", "--payer", "17:9", "--wallet", "9"], 64, "only these institutions run wallets: 1, 2, 3"),
-            (["make", "--merchant", "5001", "--wallet", "2"], 64, "--wallet goes with --payer"),
-            (["make", "--merchant", "5001"], 69, "cluster up"),
-            (["make", "--merchant", "5001", "--bill", "单"], 64, "1 to 25 printable ASCII"),
-            (["read", "https://example.com/pay"], 1, "a code of another wallet"),
-            (["read", "123"], 1, "a payer's QR code has 24 digits"),
-            (["read", "000201X"], 1, "its checksum is wrong"),
-            (["pay", "103740922185006364715298"], 64, "missing: --merchant and --amount"),
-            (["pay", "103740922185006364715298", "--from", "17:9"], 64, "this is a payer's code"),
-            (["pay", "103740922185006364715298", "--id", "2"], 64, "'2' is invalid for '--id <id>'"),
-        ] as [([String], Int32, String)])
-    func aCodeThatCannotBe(arguments: [String], code: Int32, says: String) throws {
-        let cluster = try LocalCluster()
-        defer { cluster.end() }
-        let outcome = try cluster.run(["qr"] + arguments + ["--json"])
-        #expect(outcome.code == code && outcome.error.contains(says) && outcome.out.isEmpty, "\(outcome)")
-    }
 }

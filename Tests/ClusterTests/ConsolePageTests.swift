@@ -1,6 +1,6 @@
 import Foundation
+import SuanpanWire
 import Testing
-import Wire
 
 /// The console of a real cluster, as a browser and an attacker see it.
 extension RealProcesses {

@@ -1,6 +1,6 @@
 import Foundation
+import SuanpanWire
 import Testing
-import Wire
 
 extension RealProcesses {
     @Test func aNodeOnAnEmptyDiskVotesAgainByItself() throws {

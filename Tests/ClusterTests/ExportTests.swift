@@ -1,5 +1,5 @@
-import ClearingModel
 import Foundation
+import SuanpanClearingModel
 import Testing
 
 extension RealProcesses {

@@ -1,6 +1,6 @@
 import Foundation
+import SuanpanWire
 import Testing
-import Wire
 
 /// Injected faults, and that nothing of them stays behind.
 extension RealProcesses {

@@ -1,5 +1,5 @@
-import ClearingModel
 import Foundation
+import SuanpanClearingModel
 import Testing
 
 /// The gateway's events, stand-in, statements and store, through curl.

@@ -1,5 +1,5 @@
 import Foundation
-import TLS
+import SuanpanDigests
 import Testing
 
 /// The gateway's routes for payments, through curl. Institution 3 debits bank 20, and pays bank 21.

@@ -1,4 +1,4 @@
-import COpenSSL
+import CSuanpanOpenSSL
 
 /// A client that changes the keys of its TLS connection over and over (RFC 8446 §4.6.3), and asks the node to change
 /// its keys too. A `TLSSession` never does that.

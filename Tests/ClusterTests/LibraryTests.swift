@@ -1,9 +1,10 @@
 import Foundation
+import SuanpanClearingModel
 import SuanpanClient
 import Testing
 
 /// The public client library, and the programs in docs/examples.
-/// They run alone, because other tests block the threads that their tasks need.
+/// They run alone, because their payments have deadlines.
 extension TimedProcesses {
     @Test func theExamplesPayAndAuthorise() async throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2)

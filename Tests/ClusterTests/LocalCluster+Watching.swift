@@ -1,6 +1,6 @@
 import Foundation
+import SuanpanWire
 import Testing
-import Wire
 
 /// What `cluster status --json` prints.
 struct ClusterStatus: Decodable {

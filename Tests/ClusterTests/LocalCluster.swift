@@ -1,5 +1,5 @@
-import ClearingModel
 import Foundation
+import SuanpanClearingModel
 import Testing
 
 /// A cluster of real processes in a directory of its own.
@@ -41,7 +41,7 @@ final class LocalCluster {
     /// The binary under test.
     static func binary() throws -> String {
         guard let binary = ProcessInfo.processInfo.environment["SUANPAN_BINARY"], !binary.isEmpty else {
-            throw Failure("set SUANPAN_BINARY to the suanpan binary under test, as 'make test' does")
+            throw Failure("set SUANPAN_BINARY to the suanpan binary under test, as 'make check T=Cluster' does")
         }
         guard access(binary, X_OK) == 0 else { throw Failure("SUANPAN_BINARY: there is no program at \(binary)") }
         return binary

@@ -1,9 +1,9 @@
-import ClearingModel
 import Foundation
+import SuanpanClearingModel
 import SuanpanClient
-import TLS
+import SuanpanTLS
+import SuanpanWire
 import Testing
-import Wire
 
 /// Nodes that break themselves when an operator asks for it, and cities that are far apart.
 extension RealProcesses {

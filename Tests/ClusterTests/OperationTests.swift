@@ -1,5 +1,5 @@
-import ClearingModel
 import Foundation
+import SuanpanClearingModel
 import Testing
 
 /// What operators do when something is missing: a disk, a quorum, an address, descriptors.

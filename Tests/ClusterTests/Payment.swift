@@ -1,6 +1,6 @@
-import ClearingModel
 import Foundation
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// An amount of CNY, as options take it.
 func yuan(_ minorUnits: Int) -> String { Money(minorUnits, currency: 156).decimal }

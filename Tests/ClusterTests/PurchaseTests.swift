@@ -1,8 +1,8 @@
-import ClearingModel
 import Foundation
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
+import SuanpanWire
 import Testing
-import Wire
 
 /// Purchases that are resumed after a failure, and refunds.
 extension RealProcesses {

@@ -1,6 +1,6 @@
 import Foundation
 import NIOCore
-import TLS
+import SuanpanTLS
 
 /// A TLS connection to a node that only shakes hands: what certificate a new connection meets, and whether it stands.
 final class TLSProbe {

@@ -1,7 +1,7 @@
-import Engine
 import Foundation
-import Meters
-import Node
+import SuanpanEngine
+import SuanpanMeters
+import SuanpanNode
 import Testing
 
 extension RealProcesses {

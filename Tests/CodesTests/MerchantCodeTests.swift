@@ -1,7 +1,7 @@
-import ClearingModel
-import Codes
+import SuanpanClearingModel
+import SuanpanCodes
+import SuanpanText
 import Testing
-import Text
 
 /// Closes the text of a merchant's code with the checksum that belongs to it: CRC-16, bit by bit.
 func sealed(_ text: String) -> String {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Codes
+import SuanpanClearingModel
+import SuanpanCodes
 import Testing
 
 /// Codes that payers show: 24 digits, which only their wallet can connect with an account.

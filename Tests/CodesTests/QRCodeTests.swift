@@ -1,6 +1,6 @@
-import ClearingModel
-import Codes
 import Foundation
+import SuanpanClearingModel
+import SuanpanCodes
 import Testing
 
 struct QRCodeTests {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Codes
+import SuanpanClearingModel
+import SuanpanCodes
+import SuanpanText
 import Testing
-import Text
 
 /// Codes that are damaged or forged at random. The parser never stops the process, and whatever it accepts has one
 /// meaning: written and read again, it is the same code.

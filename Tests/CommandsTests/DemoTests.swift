@@ -1,10 +1,10 @@
-import ClearingModel
-import Commands
-import Experiments
-import Faults
+import SuanpanClearingModel
+import SuanpanCommands
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanText
+import SuanpanWorkload
 import Testing
-import Text
-import Workload
 
 struct DemoTests {
     @Test(arguments: [(96_000.0, 80_000), (88_001, 80_000), (87_000, 69_000), (11_829, 9_400), (0, 1)])

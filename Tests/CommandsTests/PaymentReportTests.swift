@@ -1,8 +1,9 @@
-import Client
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
+import SuanpanLocalCluster
+import SuanpanText
 import Testing
-import Text
 
 struct PaymentReportTests {
     private static func decision(_ outcome: Outcome) -> Decision {

@@ -1,7 +1,7 @@
 import ArgumentParser
-import Commands
-import LocalCluster
 import SuanpanClient
+import SuanpanCommands
+import SuanpanLocalCluster
 import Testing
 
 struct PaymentRetryTests {

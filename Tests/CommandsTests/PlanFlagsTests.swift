@@ -1,6 +1,6 @@
 import ArgumentParser
-import Commands
-import Experiments
+import SuanpanCommands
+import SuanpanExperiments
 import Testing
 
 struct PlanFlagsTests {

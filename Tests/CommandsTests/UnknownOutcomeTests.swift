@@ -1,7 +1,7 @@
 import ArgumentParser
-import ClearingModel
-import Commands
-import Settlement
+import SuanpanClearingModel
+import SuanpanCommands
+import SuanpanSettlement
 import Testing
 
 /// The exit code 1 is never said of a transfer that may be booked.

@@ -1,12 +1,12 @@
-import ClearingModel
-import Client
-import Console
-import LocalCluster
-import Reports
-import Settlement
-import TestKit
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanConsole
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanSettlement
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 struct ClearingTests {
     private static let (cny, jpy, eur): (UInt16, UInt16, UInt16) = (156, 392, 978)

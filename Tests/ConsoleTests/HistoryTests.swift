@@ -1,9 +1,9 @@
-import Console
 import Foundation
-import LocalCluster
-import TestKit
+import SuanpanConsole
+import SuanpanLocalCluster
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 struct HistoryTests {
     /// A history, and the cluster that it polls: node 1 leads two shards.

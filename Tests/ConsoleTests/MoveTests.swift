@@ -1,11 +1,11 @@
-import ClearingModel
-import Console
 import Foundation
-import LocalCluster
-import Reports
-import TestKit
+import SuanpanClearingModel
+import SuanpanConsole
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// Nodes and replicas that come and go.
 struct MoveTests {

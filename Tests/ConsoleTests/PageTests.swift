@@ -1,14 +1,14 @@
-import ClearingModel
-import Configuration
-import Console
-import Embedded
-import Faults
 import Foundation
-import LocalCluster
-import Reports
-import TestKit
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanConsole
+import SuanpanEmbedded
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// What people see of the console, section by section.
 struct PageTests {

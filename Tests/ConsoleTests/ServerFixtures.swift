@@ -1,16 +1,16 @@
-import ClearingModel
-import Console
-import Faults
 import Foundation
 import Glibc
-import HTTP
-import LocalCluster
 import NIOCore
-import Reports
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanConsole
+import SuanpanFaults
+import SuanpanHTTP
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanWire
+import SuanpanWorkload
 import Synchronization
-import Wire
-import Workload
 
 /// A cluster that does what the test says. It has three nodes and two shards, and node 1 leads everything.
 final class ScriptedCluster: ConsoleSource {
@@ -59,7 +59,7 @@ final class ScriptedCluster: ConsoleSource {
 
     func change(_ change: (inout State) -> Void) { state.withLock { change(&$0) } }
 
-    /// Returns whether the condition came true within ten seconds.
+    /// Returns whether the condition came true within two minutes.
     func wait(until done: (State) -> Bool) -> Bool {
         comesTrue { state.withLock { done($0) } }
     }
@@ -287,9 +287,9 @@ final class Caller {
     }
 }
 
-/// Returns whether the condition came true within ten seconds.
+/// Returns whether the condition came true within two minutes.
 func comesTrue(_ condition: () -> Bool) -> Bool {
-    let end = ContinuousClock.now + .seconds(10)
+    let end = ContinuousClock.now + .seconds(120)
     while !condition() {
         if ContinuousClock.now >= end { return false }
         usleep(1_000)

@@ -1,9 +1,9 @@
-import ClearingModel
-import Console
-import Faults
-import HTTP
-import LocalCluster
 import NIOCore
+import SuanpanClearingModel
+import SuanpanConsole
+import SuanpanFaults
+import SuanpanHTTP
+import SuanpanLocalCluster
 import Testing
 
 /// What the console serves, and to whom. Serialised: real ports.

@@ -1,9 +1,9 @@
-import ClearingModel
-import Console
-import Reports
-import TestKit
+import SuanpanClearingModel
+import SuanpanConsole
+import SuanpanReports
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// What the page says about payments, banks and resources.
 struct TrafficTests {

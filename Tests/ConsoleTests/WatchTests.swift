@@ -1,10 +1,10 @@
-import Console
 import Glibc
-import HTTP
-import LocalCluster
+import SuanpanConsole
+import SuanpanHTTP
+import SuanpanLocalCluster
+import SuanpanWire
+import SuanpanWorkload
 import Testing
-import Wire
-import Workload
 
 /// The events of the console: what browsers receive from the cluster. Serialised: real ports.
 @MainActor @Suite(.serialized)

@@ -1,5 +1,5 @@
-import Embedded
 import Foundation
+import SuanpanEmbedded
 import Testing
 
 struct EmbeddedTests {
@@ -7,9 +7,9 @@ struct EmbeddedTests {
         let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent()
         var files: [String: String] = [:]
-        for top in ["cluster", "Sources/Tools/CEmbedded"].map({ root.appending(path: $0) }) {
+        for top in ["cluster", "Sources/Support/CEmbeddedFiles"].map({ root.appending(path: $0) }) {
             for path in try FileManager.default.subpathsOfDirectory(atPath: top.path)
-            where path.contains("/") && !path.hasPrefix("include/") && !path.hasPrefix("helm/") {
+            where path.contains("/") && !path.hasPrefix("helm/") {
                 files[path] = try? String(contentsOf: top.appending(path: path), encoding: .utf8)
             }
         }
@@ -17,7 +17,7 @@ struct EmbeddedTests {
             contentsOf: root.appending(path: "docs/reference/openapi.yaml"), encoding: .utf8)
         #expect(files.count > 20)
         let wrong = Set(files.keys).union(Embedded.files.keys).filter { files[$0] != Embedded.files[$0] }
-        #expect(wrong.isEmpty, "correct Sources/Tools/CEmbedded/files.c")
+        #expect(wrong.isEmpty, "correct Sources/Support/CEmbeddedFiles/files.c")
     }
 
     @Test func aFolderIsSortedByName() {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanWire
 
 /// What the engines of a cluster say of themselves.
 extension EngineCluster {

@@ -1,8 +1,9 @@
-import ClearingModel
-import Engine
-import LogStore
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// Engines on memory disks, joined by byte pipes, in one thread and on a clock that the test moves.
 package final class EngineCluster {

@@ -1,8 +1,9 @@
-import ClearingModel
-import Engine
-import Growth
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanGrowth
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// A cluster of engines with some banks in its directory, a client that finds leaders, and payments by number.
 package final class Scenario {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Engine
-import Wire
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanWire
 
 /// One client connection to an `EngineCluster`, and everything that came back over it.
 package final class TestClient {

@@ -1,10 +1,10 @@
-import Backup
-import ClearingModel
-import Engine
-import Growth
-import TestKit
+import SuanpanBackup
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanGrowth
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Backup and restore")
 struct BackupTests {

@@ -1,8 +1,9 @@
-import ClearingModel
-import Client
-import TestKit
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanEngineTestKit
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Wallets that claim one bill")
 struct BillTests {

@@ -1,8 +1,9 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("A leader says why money cannot move")
 struct BlockerTests {

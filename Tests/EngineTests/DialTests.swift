@@ -1,8 +1,8 @@
-import ClearingModel
-import Engine
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Two nodes that dial each other")
 struct DialTests {

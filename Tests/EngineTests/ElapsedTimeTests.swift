@@ -1,7 +1,8 @@
-import ClearingModel
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Timeouts run in elapsed time, whatever the clocks do")
 struct ElapsedTimeTests {

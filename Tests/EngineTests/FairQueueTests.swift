@@ -1,4 +1,4 @@
-import Engine
+import SuanpanEngine
 import Testing
 
 @Suite("A fair line")

@@ -1,8 +1,9 @@
-import ClearingModel
-import LogStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanLogStore
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Engines whose disks, clocks and peers fail")
 struct FaultTests {

@@ -1,7 +1,8 @@
-import ClearingModel
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Merchants")
 struct MerchantTests {

@@ -1,9 +1,9 @@
-import ClearingModel
-import Engine
-import Meters
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanMeters
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("The metrics of an engine")
 struct MeterTests {

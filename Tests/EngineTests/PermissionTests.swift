@@ -1,8 +1,9 @@
-import Backup
-import ClearingModel
-import TestKit
+import SuanpanBackup
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Who may send what")
 struct PermissionTests {

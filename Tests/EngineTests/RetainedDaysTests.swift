@@ -1,6 +1,7 @@
-import ClearingModel
-import Engine
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanTestKit
 import Testing
 
 @Suite("The number of closed days that nodes keep")

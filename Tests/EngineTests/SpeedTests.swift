@@ -1,6 +1,6 @@
-import ClearingModel
-import Engine
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
 import Testing
 
 @Suite("How quick nodes are")

@@ -1,7 +1,7 @@
-import ClearingModel
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Programs of other versions")
 struct VersionTests {

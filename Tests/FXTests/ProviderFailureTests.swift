@@ -1,6 +1,6 @@
-import ClearingModel
-import FX
 import Foundation
+import SuanpanClearingModel
+import SuanpanFX
 import Testing
 
 /// The provider is killed between any two steps, records and feeds are late, its file is replaced by an older one,

@@ -1,9 +1,9 @@
-import ClearingModel
-import Client
-import FX
-import GatewayStore
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanFX
+import SuanpanGatewayStore
+import SuanpanWire
 import Testing
-import Wire
 
 /// What the provider does when a shard has lost a leg. The wallet pays EUR 10.00 for CNY 77.50.
 struct ProviderLossTests {

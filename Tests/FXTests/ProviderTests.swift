@@ -1,7 +1,7 @@
-import ClearingModel
-import FX
 import Foundation
-import GatewayStore
+import SuanpanClearingModel
+import SuanpanFX
+import SuanpanSQL
 import Testing
 
 /// Unless a test says otherwise, the wallet pays EUR 10.00 for CNY 77.50.

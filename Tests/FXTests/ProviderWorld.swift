@@ -1,11 +1,10 @@
-import ClearingModel
-import Client
-import FX
 import Foundation
-import GatewayStore
-import Ledger
-import TestKit
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanFX
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 
 /// A real ledger, and a provider with its real file. Each debtor has a feed of its own, as if it had its own shard.
 ///

@@ -1,9 +1,9 @@
-import ClearingModel
-import FX
 import Foundation
+import SuanpanClearingModel
+import SuanpanFX
+import SuanpanText
 import Synchronization
 import Testing
-import Text
 
 @Suite struct RateTests {
     private static let header = RateTable.columns.joined(separator: ",") + "\n"

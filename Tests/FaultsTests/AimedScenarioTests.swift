@@ -1,5 +1,5 @@
-import ClearingModel
-import Faults
+import SuanpanClearingModel
+import SuanpanFaults
 import Testing
 
 /// A run aims drawn faults at the leaders, wherever earlier faults have left them.

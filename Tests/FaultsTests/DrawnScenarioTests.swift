@@ -1,5 +1,5 @@
-import ClearingModel
-import Faults
+import SuanpanClearingModel
+import SuanpanFaults
 import Testing
 
 /// Schedules that are drawn from a seed.

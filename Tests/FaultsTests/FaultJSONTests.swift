@@ -1,6 +1,6 @@
-import ClearingModel
-import Configuration
-import Faults
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanFaults
 import Testing
 
 /// Single faults in JSON, as a page in the browser sends them.

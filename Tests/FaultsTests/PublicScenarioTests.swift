@@ -1,5 +1,5 @@
-import Faults
 import Foundation
+import SuanpanFaults
 import Testing
 
 /// The files in cluster/scenarios.

@@ -1,6 +1,6 @@
-import ClearingModel
-import Configuration
-import Faults
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanFaults
 import Testing
 
 /// Scenario files: what is read, and every error with its line and column.

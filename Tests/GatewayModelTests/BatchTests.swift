@@ -1,8 +1,8 @@
-import ClearingModel
-import GatewayModel
-import TLS
+import SuanpanClearingModel
+import SuanpanDigests
+import SuanpanGatewayModel
+import SuanpanText
 import Testing
-import Text
 
 struct BatchTests {
     private static let header = "date,reference,creditor,account,name,amountDecimal,text"

@@ -1,8 +1,8 @@
-import ClearingModel
-import GatewayModel
-import TLS
+import SuanpanClearingModel
+import SuanpanDigests
+import SuanpanGatewayModel
+import SuanpanText
 import Testing
-import Text
 
 /// The expected digests and tokens come from Python's hashlib and hmac. If one of them changes, a retry at a newer
 /// gateway is another payment.

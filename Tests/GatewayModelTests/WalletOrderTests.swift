@@ -1,8 +1,8 @@
-import ClearingModel
-import GatewayModel
-import TLS
+import SuanpanClearingModel
+import SuanpanDigests
+import SuanpanGatewayModel
+import SuanpanText
 import Testing
-import Text
 
 struct WalletOrderTests {
     private let key = AccountKey(text: String(repeating: "07", count: 32))!

@@ -1,10 +1,11 @@
-import ClearingModel
-import Client
 import Foundation
-import GatewayStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanGatewayStore
+import SuanpanSQL
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 private let (one, two, three) = (ParticipantID(1), ParticipantID(2), ParticipantID(3))
 private let topology = ClusterTopology.sample(shards: 2)

@@ -1,7 +1,8 @@
-import ClearingModel
 import Foundation
-import GatewayStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanGatewayStore
+import SuanpanSQL
+import SuanpanTestKit
 import Testing
 
 @Suite(.serialized)

@@ -1,8 +1,8 @@
-import ClearingModel
 import Foundation
-import GatewayStore
-import TLS
-import TestKit
+import SuanpanClearingModel
+import SuanpanDigests
+import SuanpanGatewayStore
+import SuanpanTestKit
 import Testing
 
 /// An empty message store. `scripts/with-postgres.sh` adds PostgreSQL to the tests.

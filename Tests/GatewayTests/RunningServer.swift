@@ -1,12 +1,12 @@
-import ClearingModel
 import Foundation
-import Gateway
-import HTTP
 import Logging
 import NIOCore
 import NIOPosix
+import SuanpanClearingModel
+import SuanpanGateway
+import SuanpanHTTP
+import SuanpanTLS
 import Synchronization
-import TLS
 import Testing
 
 /// A `GatewayServer` on real sockets, without cluster and store. A request with `?hold` waits until the test sets
@@ -105,7 +105,7 @@ final class RunningServer: Sendable {
     func awaitHolding(_ count: Int) async throws { try await Self.until { state.withLock({ $0.holding }) == count } }
 
     static func until(at place: SourceLocation = #_sourceLocation, _ condition: () async throws -> Bool) async throws {
-        let end = ContinuousClock.now + .seconds(30)
+        let end = ContinuousClock.now + .seconds(120)
         while try await !condition() {
             try #require(.now < end, "the condition never held", sourceLocation: place)
             try await Task.sleep(for: .milliseconds(5))

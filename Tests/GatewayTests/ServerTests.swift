@@ -1,10 +1,10 @@
 import Foundation
-import Gateway
-import GatewayModel
-import HTTP
 import NIOCore
+import SuanpanGateway
+import SuanpanGatewayModel
+import SuanpanHTTP
+import SuanpanTLS
 import Synchronization
-import TLS
 import Testing
 
 private func request(_ line: String, _ headers: String..., body: String = "") -> String {

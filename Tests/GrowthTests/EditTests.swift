@@ -1,7 +1,7 @@
-import ClearingModel
-import Growth
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanWire
 import Testing
-import Wire
 
 struct EditTests {
     private func refusal(_ edit: MapEdit, in world: World) -> String {

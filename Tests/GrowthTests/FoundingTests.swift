@@ -1,7 +1,7 @@
-import ClearingModel
-import Growth
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanWire
 import Testing
-import Wire
 
 struct FoundingTests {
     /// Three nodes that follow docs/reference/protocol.md.

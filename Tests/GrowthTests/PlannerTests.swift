@@ -1,7 +1,7 @@
-import ClearingModel
-import Growth
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanWire
 import Testing
-import Wire
 
 /// `World.plan` checks cities, room and the number of arriving replicas at every move.
 struct PlannerTests {

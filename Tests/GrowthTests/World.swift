@@ -1,7 +1,7 @@
-import ClearingModel
-import Growth
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanWire
 import Testing
-import Wire
 
 func node(_ id: UInt32, in city: Int, dataCentre: Int = 0) -> TopologyNode {
     TopologyNode(

@@ -1,10 +1,10 @@
-import ClearingModel
 import Foundation
-import HTTP
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import TLS
+import SuanpanClearingModel
+import SuanpanHTTP
+import SuanpanTLS
 import Testing
 
 struct HTTPClientTests {

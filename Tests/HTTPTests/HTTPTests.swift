@@ -1,7 +1,7 @@
-import HTTP
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import SuanpanHTTP
 import Testing
 
 /// The admin port and the console test the limits of time and connections, each with its own values.

@@ -1,6 +1,6 @@
-import ClearingModel
 import Foundation
-import ISO20022
+import SuanpanClearingModel
+import SuanpanISO20022
 import Testing
 
 struct ReadingTests {

@@ -1,4 +1,4 @@
-import ISO20022
+import SuanpanISO20022
 
 let uetr = "8a562c67-ca16-48ba-b074-65581be6f011"
 

@@ -1,5 +1,5 @@
-import ClearingModel
-import ISO20022
+import SuanpanClearingModel
+import SuanpanISO20022
 import Testing
 
 struct WritingTests {

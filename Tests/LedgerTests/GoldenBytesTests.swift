@@ -1,7 +1,7 @@
-import ClearingModel
-import TestKit
+import SuanpanClearingModel
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// The CRC-32C of an entry and of the states in checkpoints. A later build must be able to read them. A round trip does
 /// not notice when two fields change places; these tests do.

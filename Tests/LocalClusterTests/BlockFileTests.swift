@@ -1,6 +1,6 @@
-import ClearingModel
-import LocalCluster
-import TLS
+import SuanpanClearingModel
+import SuanpanDigests
+import SuanpanLocalCluster
 import Testing
 
 struct BlockFileTests {

@@ -1,4 +1,4 @@
-import LocalCluster
+import SuanpanLocalCluster
 import Testing
 
 /// Where the control groups are, and what is written to them.

@@ -1,9 +1,9 @@
-import ClearingModel
-import Configuration
 import Foundation
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanLocalCluster
+import SuanpanTLS
 import Synchronization
-import TLS
 import Testing
 
 /// Changes of the certificate files, for nodes on other machines. Running nodes are in ClusterTests.

@@ -1,8 +1,8 @@
-import ClearingModel
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 struct ClusterHealthTests {
     private let here = Workspace()

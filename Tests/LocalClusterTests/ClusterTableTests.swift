@@ -1,5 +1,5 @@
 import Foundation
-import LocalCluster
+import SuanpanLocalCluster
 import Testing
 
 /// What `cluster status` shows.

@@ -1,8 +1,8 @@
-import ClearingModel
-import Configuration
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanLocalCluster
+import SuanpanWire
 import Testing
-import Wire
 
 /// CSV of participants and permissions: read, written, and every error with its line, column and reason.
 struct DirectoryFileTests {

@@ -1,9 +1,9 @@
-import ClearingModel
-import Configuration
-import Faults
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanWire
 import Testing
-import Wire
 
 /// What faults mean for each node, alone and together.
 struct FaultTests {

@@ -1,8 +1,8 @@
-import ClearingModel
-import Configuration
 import Foundation
-import LocalCluster
-import TLS
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanLocalCluster
+import SuanpanTLS
 import Testing
 
 /// `gateway.yaml` and the certificates that belong to it. Running gateways are in ClusterTests.

@@ -1,9 +1,9 @@
-import ClearingModel
-import Configuration
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 /// What the tools make of a cluster map that changes.
 struct GrowthTests {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Configuration
 import Foundation
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanLocalCluster
 import Testing
 
 /// Several clusters on one machine, without their processes. Real ones are in ClusterTests.

@@ -1,9 +1,9 @@
-import ClearingModel
-import Configuration
-import LocalCluster
-import TLS
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanDigests
+import SuanpanLocalCluster
+import SuanpanWire
 import Testing
-import Wire
 
 /// CSV of merchants: written, read, and every error with its line and column.
 struct MerchantFileTests {

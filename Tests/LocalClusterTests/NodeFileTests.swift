@@ -1,6 +1,6 @@
-import ClearingModel
-import Configuration
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanLocalCluster
 import Testing
 
 /// `node.yaml`: the address of the metrics, and complaints with their line.

@@ -1,6 +1,6 @@
-import ClearingModel
 import Foundation
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanLocalCluster
 import Testing
 
 /// What `cluster logs` shows.

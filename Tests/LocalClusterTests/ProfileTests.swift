@@ -1,9 +1,9 @@
-import ClearingModel
-import Configuration
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 /// Names, BICs and member ids: in files, in options and in tables.
 struct ProfileTests {

@@ -1,8 +1,8 @@
-import ClearingModel
-import Configuration
 import Foundation
-import LocalCluster
-import LogStore
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanFileFormats
+import SuanpanLocalCluster
 
 /// A cluster of three nodes whose program is a shell script. Real nodes are in ClusterTests.
 final class StandInCluster: Sendable {

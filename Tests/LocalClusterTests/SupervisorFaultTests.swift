@@ -1,9 +1,9 @@
-import ClearingModel
-import Faults
 import Foundation
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanWire
 import Testing
-import Wire
 
 /// What faults do to processes, and that healing undoes it.
 @Suite(.serialized) struct SupervisorFaultTests {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Faults
 import Foundation
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanLocalCluster
 import Testing
 
 /// The supervisor and its children.

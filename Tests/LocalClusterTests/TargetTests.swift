@@ -1,9 +1,9 @@
-import ClearingModel
-import Configuration
-import Faults
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanText
 import Testing
-import Text
 
 /// What `cluster kill` and its like act on, and small forms around it.
 struct TargetTests {

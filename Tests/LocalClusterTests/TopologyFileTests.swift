@@ -1,8 +1,8 @@
-import ClearingModel
-import Configuration
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanLocalCluster
+import SuanpanText
 import Testing
-import Text
 
 /// Topology files: what is read, what is written back, and every complaint with its line and column.
 struct TopologyFileTests {

@@ -1,8 +1,8 @@
-import ClearingModel
-import Configuration
 import Foundation
-import LocalCluster
-import LogStore
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanFileFormats
+import SuanpanLocalCluster
 import Testing
 
 /// The files of a cluster: how they are created, changed, and removed.

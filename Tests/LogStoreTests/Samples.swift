@@ -1,10 +1,11 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanRaft
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 let one = ShardID(1)
 let two = ShardID(2)

@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanRaft
 
 /// The log of one node on a memory disk, with two lanes that are interleaved by a seed.
 package final class LogHarness {

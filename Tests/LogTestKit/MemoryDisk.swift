@@ -1,7 +1,8 @@
-import ClearingModel
 import Glibc
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanWire
 
 /// A data directory in memory with the manners of a real disk: what was not synced may be lost, sector by sector.
 ///

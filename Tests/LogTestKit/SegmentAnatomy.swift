@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Finds its way in a segment's bytes by docs/reference/log.md, so that tests can damage what they mean to damage.
 package struct SegmentAnatomy {

@@ -1,16 +1,16 @@
-import Admin
-import Cards
-import Embedded
-import Engine
 import Foundation
-import Gateway
-import Meters
-import Node
+import SuanpanAdmin
+import SuanpanCards
+import SuanpanEmbedded
+import SuanpanEngine
+import SuanpanGateway
+import SuanpanMeters
+import SuanpanNode
+import SuanpanText
 import Testing
-import Text
 import Yams
 
-/// The alerts and the dashboard fit the metrics of the nodes, the docs, and each other. `make monitoring-test` runs
+/// The alerts and the dashboard fit the metrics of the nodes, the docs, and each other. monitoring-test.sh runs
 /// Prometheus itself.
 struct MonitoringTests {
     private static let alerts = alerts(dir: "", isHere: true)

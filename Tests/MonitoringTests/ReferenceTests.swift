@@ -1,13 +1,13 @@
-import Admin
-import Cards
-import Embedded
-import Engine
 import Foundation
-import Gateway
-import Meters
-import Node
+import SuanpanAdmin
+import SuanpanCards
+import SuanpanEmbedded
+import SuanpanEngine
+import SuanpanGateway
+import SuanpanMeters
+import SuanpanNode
+import SuanpanText
 import Testing
-import Text
 import Yams
 
 /// docs/reference/metrics.md is generated from the code. With SUANPAN_WRITE_DOCS set, the test rewrites it.

@@ -1,9 +1,9 @@
 import Glibc
-import HTTP
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import Node
+import SuanpanHTTP
+import SuanpanService
 import Testing
 
 /// An admin server on a loop of its own.

@@ -1,6 +1,6 @@
-import LogStore
-import Node
-import Wire
+import SuanpanLogStore
+import SuanpanNode
+import SuanpanWire
 
 /// Operations performed one after the other on real files.
 final class Disk {

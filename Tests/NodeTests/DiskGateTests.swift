@@ -1,10 +1,10 @@
-import ClearingModel
 import Glibc
-import LogStore
-import Node
-import TestKit
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanNode
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 struct DiskGateTests {
     private let temporary = TemporaryDirectory()

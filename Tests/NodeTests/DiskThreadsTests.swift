@@ -1,11 +1,12 @@
-import ClearingModel
 import Foundation
 import Glibc
-import LogStore
-import Node
-import TestKit
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanNode
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 struct DiskThreadsTests {
     private let temporary = TemporaryDirectory()

@@ -1,7 +1,7 @@
-import ClearingModel
-import Node
+import SuanpanClearingModel
+import SuanpanNode
+import SuanpanWire
 import Testing
-import Wire
 
 struct LinkGateTests {
     private func frame(_ request: UInt64, bytes: Int = 3) -> [UInt8] {

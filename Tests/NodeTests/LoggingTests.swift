@@ -1,13 +1,13 @@
-import ClearingModel
-import Engine
 import Foundation
 import Glibc
 import Logging
-import Meters
-import Node
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanMeters
+import SuanpanService
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 /// A pipe whose far end is read as lines, by a thread of its own once that is started.
 private final class Pipe {

@@ -1,5 +1,6 @@
 import Glibc
-import Node
+import SuanpanNode
+import SuanpanService
 import Testing
 
 struct MemoryFillTests {

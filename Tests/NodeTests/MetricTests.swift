@@ -1,6 +1,6 @@
-import Engine
-import Meters
-import Node
+import SuanpanEngine
+import SuanpanMeters
+import SuanpanNode
 import Testing
 
 struct MetricTests {

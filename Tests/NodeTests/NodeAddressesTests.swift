@@ -1,5 +1,5 @@
-import ClearingModel
-import Node
+import SuanpanClearingModel
+import SuanpanNode
 import Testing
 
 struct NodeAddressesTests {

@@ -1,9 +1,10 @@
-import ClearingModel
 import Glibc
 import NIOCore
 import NIOPosix
-import Node
-import TLS
+import SuanpanClearingModel
+import SuanpanNode
+import SuanpanService
+import SuanpanTLS
 import Testing
 
 private let cluster = ClusterID(high: 1, low: 2)

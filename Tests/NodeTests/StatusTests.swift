@@ -1,10 +1,10 @@
-import ClearingModel
-import Engine
-import Meters
-import Node
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanMeters
+import SuanpanNode
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 struct StatusTests {
     @Test func theStatusPageIsReadBack() throws {

@@ -1,9 +1,10 @@
-import ClearingModel
-import Client
 import Foundation
-import Oversight
+import SuanpanArchiveRows
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanOversight
+import SuanpanWire
 import Testing
-import Wire
 
 struct ArchiveTests {
     static let day = BusinessDay(year: 2026, month: 11, day: 23)!

@@ -1,9 +1,9 @@
-import ClearingModel
 import Foundation
-import Oversight
-import Settlement
+import SuanpanClearingModel
+import SuanpanOversight
+import SuanpanSettlement
+import SuanpanWire
 import Testing
-import Wire
 
 private func participant(_ id: UInt32, _ kind: ParticipantKind, currency: UInt16 = 156) -> Participant {
     Participant(id: ParticipantID(id), kind: kind, currency: currency, netDebitCap: 0)

@@ -1,9 +1,9 @@
-import ClearingModel
 import Foundation
-import Oversight
+import SuanpanClearingModel
+import SuanpanOversight
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 /// Payments between numbered accounts. Account N is at participant 100 + N % 7.
 private struct Story {
@@ -205,7 +205,7 @@ struct RuleTests {
         }
     }
 
-    /// `make spark-test` runs it.
+    /// scripts/spark-test.sh runs it.
     @Test(.enabled(if: ProcessInfo.processInfo.environment["SUANPAN_TEST_SPARK"] != nil))
     func sparkFindsTheSameAlerts() async throws {
         try await withArchive(Story.all.lines) { archive in

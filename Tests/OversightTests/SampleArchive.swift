@@ -1,8 +1,9 @@
-import ClearingModel
-import Client
 import Foundation
-import Oversight
-import Wire
+import SuanpanArchiveRows
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanOversight
+import SuanpanWire
 
 extension FeedLine {
     /// - Parameter second: the ledger time, from midnight UTC of the id's business day.

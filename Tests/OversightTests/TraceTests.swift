@@ -1,9 +1,9 @@
-import ClearingModel
 import Foundation
-import Oversight
+import SuanpanClearingModel
+import SuanpanOversight
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 /// Payments between accounts, one a second. Account `n` has the token `-n`, and belongs to bank `100 + n`.
 struct Transfers {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 
 /// Effects and messages as the golden scripts show them: one line each, `term/index` for entries.
 enum EffectText {

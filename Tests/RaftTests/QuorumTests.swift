@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 import Testing
 
 /// The dumb model: sort, count, enumerate.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 import Testing
 
 /// Replica 1 starts with this log. Entries 3 to 7 cannot be read. All that is known of them is that 7 was of term 4:

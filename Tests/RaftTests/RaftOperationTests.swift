@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 import Testing
 
 @Suite("Raft: disks, clocks, connections, snapshots")

@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 import Testing
 
 /// One test per rule of "In Search of an Understandable Consensus Algorithm".

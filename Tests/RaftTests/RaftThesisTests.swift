@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 import Testing
 
 /// One test per rule of Ongaro's thesis, "Consensus: Bridging Theory and Practice", beyond the paper.

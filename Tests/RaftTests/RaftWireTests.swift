@@ -1,7 +1,7 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Raft messages on the wire")
 struct RaftWireTests {

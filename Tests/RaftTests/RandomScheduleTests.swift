@@ -1,7 +1,7 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
+import SuanpanWire
 import Testing
-import Wire
 
 /// Runs a cluster under a random schedule and checks, after every effect, what Raft promises.
 ///

@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 
 /// The part of a node's log that belongs to one replica: what was requested of the disk, and what is durable.
 ///

@@ -1,6 +1,6 @@
-import ClearingModel
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanRaft
+import SuanpanWire
 
 /// Shorthand: replica `n` of incarnation 1.
 func replica(_ node: UInt32, _ incarnation: UInt32 = 1) -> ReplicaID {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 
 /// Plays a golden script: blocks of commands, `----`, and what the cluster did, in order.
 ///

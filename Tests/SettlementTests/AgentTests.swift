@@ -1,7 +1,7 @@
-import ClearingModel
-import Settlement
+import SuanpanClearingModel
+import SuanpanSettlement
+import SuanpanWire
 import Testing
-import Wire
 
 /// The steps of the settlement agent. The simulator runs it against a whole cluster.
 final class AgentTests {

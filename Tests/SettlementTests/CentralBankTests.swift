@@ -1,10 +1,10 @@
-import ClearingModel
-import Client
 import Foundation
-import Settlement
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanSettlement
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 /// The books of the simulated central bank.
 struct CentralBankTests {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Settlement
+import SuanpanClearingModel
+import SuanpanSettlement
 import Testing
 
 /// When the schedule cuts off next, in seconds since midnight in the zone of the calendar.

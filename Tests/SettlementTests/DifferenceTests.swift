@@ -1,9 +1,9 @@
-import ClearingModel
-import Client
-import ISO20022
-import Settlement
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanISO20022
+import SuanpanSettlement
+import SuanpanWire
 import Testing
-import Wire
 
 /// Settlement after a loss.
 final class DifferenceTests {

@@ -1,10 +1,10 @@
-import ClearingModel
-import Client
-import Ledger
-import Settlement
-import TestKit
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanLedger
+import SuanpanSettlement
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// Real ledgers, a central bank and two settlement agents, in random order. Any ledgers may go back to an earlier
 /// entry, which begins an epoch. Agents die, days pass, and copies of transfers and of their replies come late.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Settlement
+import SuanpanClearingModel
+import SuanpanSettlement
 import Testing
 
 /// Random lists with all sorts of mistakes. The findings must be those of a model that looks at one line after the

@@ -1,8 +1,8 @@
-import ClearingModel
-import Settlement
+import SuanpanClearingModel
+import SuanpanSettlement
+import SuanpanText
+import SuanpanWire
 import Testing
-import Text
-import Wire
 
 /// A participant's statement, and its own list beside it.
 struct ReconciliationTests {

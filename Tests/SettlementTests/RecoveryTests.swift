@@ -1,7 +1,7 @@
-import ClearingModel
-import Settlement
+import SuanpanClearingModel
+import SuanpanSettlement
+import SuanpanWire
 import Testing
-import Wire
 
 /// Failed purchases that were paid after all.
 struct RecoveryTests {

@@ -1,7 +1,6 @@
-import ClearingModel
-import Ledger
-import Settlement
-import Wire
+import SuanpanClearingModel
+import SuanpanSettlement
+import SuanpanWire
 
 let testCluster = ClusterID(high: 0x0123_4567_89AB_CDEF, low: 0x0011_2233_4455_6677)
 

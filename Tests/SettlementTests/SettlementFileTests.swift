@@ -1,9 +1,9 @@
-import ClearingModel
 import Foundation
-import ISO20022
-import Settlement
+import SuanpanClearingModel
+import SuanpanISO20022
+import SuanpanSettlement
+import SuanpanText
 import Testing
-import Text
 
 /// The settlement file: CSV with the sums in the last line, and an ISO 20022 message.
 struct SettlementFileTests {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Settlement
+import SuanpanClearingModel
+import SuanpanSettlement
+import SuanpanWire
 import Testing
-import Wire
 
 /// The reports of all shards become one settlement, with sums of 0.
 struct SettlementTests {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Settlement
+import SuanpanClearingModel
+import SuanpanSettlement
 import Testing
 
 /// No column of a list contradicts the statement unnoticed, and no form of a list makes a difference.

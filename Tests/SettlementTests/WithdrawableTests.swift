@@ -1,7 +1,7 @@
-import ClearingModel
-import Settlement
+import SuanpanClearingModel
+import SuanpanSettlement
+import SuanpanWire
 import Testing
-import Wire
 
 /// How much a participant can withdraw, from what its shard says about it.
 struct WithdrawableTests {

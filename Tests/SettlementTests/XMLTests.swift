@@ -1,5 +1,5 @@
 import Foundation
-import ISO20022
+import SuanpanISO20022
 import Testing
 
 let hasXMLLint = FileManager.default.isExecutableFile(atPath: "/usr/bin/xmllint")

@@ -1,4 +1,4 @@
-import Simulation
+import SuanpanSimulation
 import Testing
 
 @Suite("A simulation that fails")

@@ -1,5 +1,5 @@
-import ClearingModel
-import Simulation
+import SuanpanClearingModel
+import SuanpanSimulation
 import Testing
 
 /// What broke others, each as a world with the faults that did it.

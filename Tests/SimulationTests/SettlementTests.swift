@@ -1,6 +1,6 @@
-import ClearingModel
-import Client
-import Simulation
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanSimulation
 import Testing
 
 @Suite("A simulated cluster with a central bank")

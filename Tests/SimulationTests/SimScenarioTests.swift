@@ -1,5 +1,5 @@
 import Foundation
-import TestKit
+import SuanpanTestKit
 import Testing
 
 /// The files that `suanpan chaos run` reads too.

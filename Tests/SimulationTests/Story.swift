@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
-import Engine
-import Simulation
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanEngine
+import SuanpanSimulation
 
 /// The trace of a world: its log lines, and the replies to its clients.
 final class Story {

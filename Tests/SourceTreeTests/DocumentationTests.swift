@@ -3,8 +3,7 @@ import Testing
 
 /// The documentation has no broken link, no orphaned page, and no page that is too long.
 struct DocumentationTests {
-    private static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent().path
+    private static let root = SourceFile.repository
 
     private let pages: [MarkdownPage]
     private let anchors: [String: Set<String>]

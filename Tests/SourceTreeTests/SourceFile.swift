@@ -1,14 +1,25 @@
 import Foundation
+import Synchronization
 
 extension String {
-    func matches(_ pattern: String) -> Bool { range(of: pattern, options: .regularExpression) != nil }
+    /// Compiling a pattern takes far longer than matching a line.
+    private static let expressions = Mutex<[String: NSRegularExpression]>([:])
+
+    private func results(of pattern: String) -> [NSTextCheckingResult] {
+        let expression = Self.expressions.withLock { known in
+            if known[pattern] == nil { known[pattern] = try? NSRegularExpression(pattern: pattern) }
+            return known[pattern]
+        }
+        guard let expression else { preconditionFailure("\(pattern) is no regular expression") }
+        return expression.matches(in: self, range: NSRange(startIndex..., in: self))
+    }
+
+    func matches(_ pattern: String) -> Bool { !results(of: pattern).isEmpty }
     var trimmed: String { trimmingCharacters(in: .whitespaces) }
 
     /// The first capture group of every match.
     func captures(_ pattern: String) -> [String] {
-        guard let expression = try? NSRegularExpression(pattern: pattern) else { return [] }
-        let all = NSRange(startIndex..., in: self)
-        return expression.matches(in: self, range: all).compactMap { match in
+        results(of: pattern).compactMap { match in
             Range(match.range(at: 1), in: self).map { String(self[$0]) }
         }
     }
@@ -24,6 +35,7 @@ struct SourceFile {
         var inBlockText = false
         lines = text.split(separator: "\n", omittingEmptySubsequences: false).enumerated().map { index, line in
             var code = String(line)
+            guard inBlockText || strpbrk(code, "\"/") != nil else { return (index + 1, code) }
             let quotes = code.components(separatedBy: "\"\"\"").count - 1
             defer { if quotes % 2 == 1 { inBlockText.toggle() } }
             if inBlockText { return (index + 1, "") }
@@ -35,30 +47,44 @@ struct SourceFile {
 
     struct NoSources: Error { var target: String }
 
-    /// Every Swift file of a target, in order of name.
+    static let repository = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+        .deletingLastPathComponent().path
+
+    /// Every Swift file of a target in `Sources`, in order of name.
     static func all(of target: String) throws -> [SourceFile] {
-        let all = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent().appendingPathComponent("Sources")
-        let root = try FileManager.default.contentsOfDirectory(atPath: all.path)
-            .map { all.appendingPathComponent("\($0)/\(target)") }
-            .first { FileManager.default.fileExists(atPath: $0.path) }
-        guard let root else { throw NoSources(target: target) }
-        let names = FileManager.default.enumerator(atPath: root.path)?.compactMap { $0 as? String } ?? []
-        let sources = names.filter { $0.hasSuffix(".swift") }.sorted()
-        guard !sources.isEmpty else { throw NoSources(target: target) }
-        return try sources.map { name in
-            SourceFile(
-                path: "\(target)/\(name)",
-                text: try String(contentsOf: root.appendingPathComponent(name), encoding: .utf8))
-        }
+        let layers = try FileManager.default.contentsOfDirectory(atPath: "\(repository)/Sources")
+        let files = try layers.flatMap { try all(in: "Sources/\($0)/\(target)") }
+        guard !files.isEmpty else { throw NoSources(target: target) }
+        return files
     }
 
-    /// Modules imported, with the line of each.
-    var imports: [(number: Int, module: String)] {
+    /// Tests read the same folders again and again, and blanking out is slow.
+    private static let folders = Mutex<[String: [SourceFile]]>([:])
+
+    /// Every Swift file below a folder of the repository, in order of name.
+    static func all(in folder: String) throws -> [SourceFile] {
+        if let known = folders.withLock({ $0[folder] }) { return known }
+        let root = URL(fileURLWithPath: "\(repository)/\(folder)")
+        let names = FileManager.default.enumerator(atPath: root.path)?.compactMap { $0 as? String } ?? []
+        let files = try names.filter { $0.hasSuffix(".swift") }.sorted().map { name in
+            SourceFile(
+                path: "\(root.lastPathComponent)/\(name)",
+                text: try String(contentsOf: root.appendingPathComponent(name), encoding: .utf8))
+        }
+        folders.withLock { $0[folder] = files }
+        return files
+    }
+
+    /// What the file imports, with the line of each. Our own modules have the names of their folders.
+    var imports: [(number: Int, target: String)] {
         let statement =
             #"^\s*(?:@\w+(?:\(\w+\))?\s+)*(?:(?:public|package|internal|private)\s+)?import\s+"#
             + #"(?:(?:struct|class|enum|func|protocol|typealias|var|let)\s+)?(\w+)"#
-        return lines.flatMap { line in line.text.captures(statement).map { (line.number, $0) } }
+        return lines.filter { strstr($0.text, "import") != nil }.flatMap { line in
+            line.text.captures(statement).map { module in
+                (line.number, module == "SuanpanClient" ? module : module.replacing("Suanpan", with: ""))
+            }
+        }
     }
 }
 

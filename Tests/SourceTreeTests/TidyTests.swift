@@ -5,9 +5,9 @@ import Testing
 /// parts that must be independent import nothing of each other.
 struct TidyTests {
     private static let core = [
-        "ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Meters", "Growth", "Backup", "Engine",
+        "ClearingModel", "Wire", "FileFormats", "Raft", "Ledger", "LogStore", "Meters", "Growth", "Backup", "Engine",
     ]
-    private static let sansIO = core + ["Text", "Client", "Settlement", "Codes", "Audit", "Simulation"]
+    private static let sansIO = core + ["Text", "ClientCore", "Settlement", "Codes", "Audit", "Simulation"]
     /// Files of the audit that read a data directory; its decoder and its model run inside the simulated world. And the
     /// files that use libraries for JSON, encodings, transliteration and SHA-256.
     private static let withIO: Set<String> = [
@@ -65,7 +65,7 @@ struct TidyTests {
     }
 
     /// For a `UInt64`, the compiler chooses `Double(bitPattern:)`.
-    @Test(arguments: sansIO + ["Node", "LocalCluster", "Workload", "Experiments", "Console", "Commands"])
+    @Test(arguments: sansIO + ["Service", "Node", "LocalCluster", "Workload", "Experiments", "Console", "Commands"])
     func noNumberIsMappedWithDoubleInit(target: String) throws {
         for file in try SourceFile.all(of: target) {
             for (number, line) in file.lines where line.contains("(Double.init)") {
@@ -78,7 +78,7 @@ struct TidyTests {
         expectImports(of: try SourceFile.all(of: "Audit")) { $0 == "ClearingModel" || !Self.core.contains($0) }
     }
 
-    @Test(arguments: ["Client", "SuanpanClient", "Participants", "Workload", "Console", "Experiments"])
+    @Test(arguments: ["ClientCore", "SuanpanClient", "SimulatedBanks", "Workload", "Console", "Experiments"])
     func clientsUseNothingOfTheNode(target: String) throws {
         expectImports(of: try SourceFile.all(of: target)) { !["Raft", "LogStore", "Engine", "Node"].contains($0) }
     }

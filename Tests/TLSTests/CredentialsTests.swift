@@ -1,6 +1,6 @@
-import ClearingModel
 import Foundation
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
 import Testing
 
 @Suite("Own credentials are checked as peers will check them")

@@ -1,6 +1,6 @@
-import ClearingModel
 import NIOCore
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
 
 let cluster = ClusterID(high: 7, low: 11)
 /// Validity counts in OpenSSL's own clock, so the tests need a span around any "now": 2020 to 2140.

@@ -1,8 +1,8 @@
 import Glibc
 import NIOCore
 import NIOPosix
+import SuanpanTLS
 import Synchronization
-import TLS
 import Testing
 
 /// Knows the addresses that a test gives it. A name without addresses fails. An unknown one hangs, as with a dead name

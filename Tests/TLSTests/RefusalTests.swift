@@ -1,6 +1,6 @@
-import ClearingModel
 import NIOCore
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
 import Testing
 
 /// Every way to be refused has its own typed error and a text that says what to look at.

@@ -1,6 +1,6 @@
-import COpenSSL
-import ClearingModel
-import TLS
+import CSuanpanOpenSSL
+import SuanpanClearingModel
+import SuanpanTLS
 import Testing
 
 @Suite("Revoked certificates, and an authority that follows another one")

@@ -1,9 +1,9 @@
-import ClearingModel
 import NIOCore
 import NIOEmbedded
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
+import SuanpanWire
 import Testing
-import Wire
 
 /// Records the events of a connection, and replies as configured.
 private final class Recorder: SecureConnectionDelegate {

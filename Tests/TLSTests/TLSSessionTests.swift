@@ -1,8 +1,8 @@
-import ClearingModel
 import NIOCore
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
+import SuanpanWire
 import Testing
-import Wire
 
 struct TLSSessionTests {
     private func joined(cut: () -> Int = { .max }) throws -> Pair {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A day on which payments of these tests are made, and the middle of it in Beijing.
 package let testDay = BusinessDay(20_780)

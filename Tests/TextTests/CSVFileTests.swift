@@ -1,7 +1,7 @@
-import ClearingModel
 import Foundation
+import SuanpanClearingModel
+import SuanpanText
 import Testing
-import Text
 
 /// Whole files as other programs write them. Python's `csv` and `codecs` write and judge them.
 struct CSVFileTests {

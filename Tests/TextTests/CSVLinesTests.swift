@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanText
 import Testing
-import Text
 
 struct CSVLinesTests {
     /// Each record as its line and its fields, or as its error.

@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanText
 import Testing
-import Text
 
 struct MoneyTests {
     private static let currencies = (UInt16(1)...999).compactMap { CurrencyCode(number: $0) }

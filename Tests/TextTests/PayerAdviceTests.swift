@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanText
 import Testing
-import Text
 
 /// The guidance that people at a till get after a rejection.
 struct PayerAdviceTests {

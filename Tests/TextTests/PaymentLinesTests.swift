@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanText
 import Testing
-import Text
 
 struct PaymentLinesTests {
     private static let time = WallTime(milliseconds: 1_797_624_311_177)

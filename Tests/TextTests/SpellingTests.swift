@@ -1,5 +1,5 @@
+import SuanpanText
 import Testing
-import Text
 
 struct SpellingTests {
     private static let commands = ["up", "status", "kill", "restart", "participants"]

@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanText
 import Testing
-import Text
 
 struct NumberTests {
     @Test func decimals() {

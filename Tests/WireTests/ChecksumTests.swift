@@ -1,7 +1,7 @@
-import CChecksum
-import ClearingModel
+import CSuanpanChecksum
+import SuanpanClearingModel
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("CRC-32C")
 struct ChecksumTests {

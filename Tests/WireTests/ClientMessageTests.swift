@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Messages of the client protocol")
 struct ClientMessageTests {

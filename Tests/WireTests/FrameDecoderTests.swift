@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Frames off a byte stream")
 struct FrameDecoderTests {

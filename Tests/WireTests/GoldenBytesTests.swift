@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWire
 import Testing
-import Wire
 
 /// The CRC-32C of each message in `Samples.all`. Clients and nodes of different builds must write and read the same
 /// bytes. A round trip does not notice when two fields change places; these tests do.

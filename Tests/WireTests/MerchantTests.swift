@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Merchants on the wire")
 struct MerchantTests {

@@ -1,7 +1,7 @@
-import ClearingModel
 import Foundation
+import SuanpanClearingModel
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("The status of a node")
 struct NodeStatusTests {

@@ -1,7 +1,7 @@
-import ClearingModel
 import Foundation
+import SuanpanClearingModel
+import SuanpanWire
 import Testing
-import Wire
 
 /// Holds the examples and tables of docs/reference/protocol.md against the code.
 @Suite("docs/reference/protocol.md")

@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWorkload
 import Testing
-import Workload
 
 /// How long a shard accepted nothing.
 struct AcceptancesTests {

@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWorkload
 import Testing
-import Workload
 
 @Suite("The accounts of a load")
 struct AccountTests {

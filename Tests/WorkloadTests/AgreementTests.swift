@@ -1,9 +1,9 @@
-import ClearingModel
 import Glibc
-import Participants
-import TestKit
+import SuanpanClearingModel
+import SuanpanSimulatedBanks
+import SuanpanTestKit
+import SuanpanWorkload
 import Testing
-import Workload
 
 /// A payer at bank 17 signs an agreement with institution 1.
 @Suite("Agreements at simulated banks")

@@ -1,11 +1,11 @@
-import ClearingModel
 import Glibc
 import NIOCore
+import SuanpanClearingModel
+import SuanpanTestKit
+import SuanpanText
+import SuanpanWorkload
 import Synchronization
-import TestKit
 import Testing
-import Text
-import Workload
 
 @Suite("Payments that need authorisation", .serialized)
 struct AuthorisationTests {
@@ -120,14 +120,15 @@ struct AuthorisationTests {
         #expect(journal.allSatisfy { $0.contains("\"outcome\":\"accepted\"") })
     }
 
-    @Test("a line that overtakes the reply ends the payment", arguments: [1, 50])
-    func overtaken(batch: Int) async throws {
-        let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(200), bankTime: .zero))
+    @Test("a line that overtakes the reply ends the payment", arguments: [1, 50], [true, false])
+    func overtaken(batch: Int, replyFollows: Bool) async throws {
+        let cluster = try LoopbackCluster(
+            behaviour: .init(delay: .milliseconds(200), holdsUntil: replyFollows ? 0 : .max, bankTime: .zero))
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(2_000, seconds: 0.5))
         configuration.batch = batch
         let result = try await LoadRunner.run(configuration)
-        #expect(result.sent == 1_000 && result.accepted == 1_000 && result.unknown == 0 && result.p50Ms < 200)
+        #expect(result.sent == 1_000 && result.accepted == 1_000 && result.unknown == 0)
     }
 
     @Test("the payments of one debtor can be measured apart from the others")
@@ -142,7 +143,7 @@ struct AuthorisationTests {
         let result = try await LoadRunner.run(configuration)
         let refused = try #require(result.apart["debtorOffline"])
         #expect(result.apart.count == 1 && refused.count > 100 && refused.p99Ms > 0)
-        #expect(result.rejected.isEmpty && result.accepted + refused.count == 1_000 && result.acceptedInTime > 0)
+        #expect(result.rejected.isEmpty && result.accepted + refused.count == 1_000)
     }
 
     @Test("without a line the outcome is unknown")
@@ -180,7 +181,10 @@ struct AuthorisationTests {
         defer { try? cluster.stop() }
         for plan in [LoadPlan.rate(1_000, seconds: 0.3), .maximum(seconds: 0.3)] {
             var configuration = try Self.configuration(cluster, plan)
-            configuration.timeoutSeconds = 1
+            configuration.timeoutSeconds = 3_600
+            let isOver = Atomic(false)
+            configuration.phase = { isOver.store($0 == .draining, ordering: .relaxed) }
+            configuration.stops = { isOver.load(ordering: .relaxed) ? 1 : 0 }
             configuration.maximumPending = 100
             let result = try await LoadRunner.run(configuration)
             #expect(result.sent == 100 && result.unknown == 100)

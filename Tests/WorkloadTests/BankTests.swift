@@ -1,8 +1,8 @@
-import ClearingModel
-import Participants
-import TestKit
+import SuanpanClearingModel
+import SuanpanSimulatedBanks
+import SuanpanTestKit
+import SuanpanWorkload
 import Testing
-import Workload
 
 @Suite("Simulated banks")
 struct BankTests {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Participants
+import SuanpanClearingModel
+import SuanpanSimulatedBanks
+import SuanpanWorkload
 import Testing
-import Workload
 
 @Suite("Generated payments")
 struct GeneratorTests {

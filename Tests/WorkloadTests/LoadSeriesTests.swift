@@ -1,5 +1,5 @@
+import SuanpanWorkload
 import Testing
-import Workload
 
 /// What the tenths of a second of a load show together.
 struct LoadSeriesTests {

@@ -1,6 +1,6 @@
+import SuanpanText
+import SuanpanWorkload
 import Testing
-import Text
-import Workload
 
 /// What `suanpan load` prints for people.
 struct LoadTextTests {

@@ -1,10 +1,10 @@
-import ClearingModel
 import NIOCore
 import NIOPosix
+import SuanpanClearingModel
+import SuanpanTLS
+import SuanpanTestKit
+import SuanpanWire
 import Synchronization
-import TLS
-import TestKit
-import Wire
 
 /// Nodes on the loopback interface that decide at once, behind real sockets and TLS. They also respond for the banks.
 final class LoopbackCluster {
@@ -16,6 +16,8 @@ final class LoopbackCluster {
     final class Counts: Sendable {
         fileprivate let feeds = Feeds()
         let submits = Atomic<Int>(0)
+        /// The payments that count for `Behaviour.holdsUntil`.
+        let held = Mutex<Set<TransactionID>>([])
         let refunds = Atomic<Int>(0)
         let subscriber = Mutex<NIOLoopBound<SecureConnection>?>(nil)
     }
@@ -32,6 +34,8 @@ final class LoopbackCluster {
     /// What a node does with requests; on its loop.
     struct Behaviour: Sendable {
         var delay = TimeAmount.zero
+        /// The delay of replies to payments lasts until all nodes together have received so many different payments.
+        var holdsUntil = 0
         /// The node that refuses everything as not its own; 0 = none.
         var refusing = 0
         /// The reason with which all nodes refuse all payments.
@@ -157,6 +161,7 @@ private final class Server: SecureConnectionDelegate {
 
     func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
         var output = OutputQueue()
+        let indexBefore = index
         var decoder = decoders.removeValue(forKey: ObjectIdentifier(connection)) ?? FrameDecoder()
         let error = decoder.feed(bytes) { header, body in
             output.write { serve(header, body, on: connection, &$0) }
@@ -172,13 +177,19 @@ private final class Server: SecureConnectionDelegate {
             connection.send(output.drain())
         } else {
             let parts = output.drain()
-            let later = NIOLoopBound((connection, parts), eventLoop: connectionLoop(connection))
-            connectionLoop(connection).scheduleTask(in: behaviour.delay) {
-                later.value.0.send(later.value.1)
-                later.value.0.flush()
+            let hasPayments = index > indexBefore
+            let loop = connectionLoop(connection)
+            let later = NIOLoopBound((server: self, connection: connection, parts: parts), eventLoop: loop)
+            loop.scheduleRepeatedTask(initialDelay: behaviour.delay, delay: behaviour.delay) { task in
+                if hasPayments, later.value.server.isHolding { return }
+                task.cancel()
+                later.value.connection.send(later.value.parts)
+                later.value.connection.flush()
             }
         }
     }
+
+    private var isHolding: Bool { counts.held.withLock { $0.count } < behaviour.holdsUntil }
 
     private func connectionLoop(_ connection: SecureConnection) -> any EventLoop {
         MultiThreadedEventLoopGroup.currentEventLoop!
@@ -205,6 +216,7 @@ private final class Server: SecureConnectionDelegate {
             index += 1
             submits += 1
             counts.submits.add(1, ordering: .relaxed)
+            if isHolding { counts.held.withLock { $0.formUnion((0..<submit.count).map { submit[$0].id }) } }
             counts.refunds.add((0..<submit.count).count { submit[$0].kind == .refund }, ordering: .relaxed)
             let decisions = (0..<submit.count).map { decision($0, submit[$0], submit.shard) }
             decisions.withUnsafeBufferPointer {

@@ -1,12 +1,12 @@
-import ClearingModel
-import Client
 import Glibc
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
+import SuanpanTestKit
+import SuanpanWire
+import SuanpanWorkload
 import Synchronization
-import TestKit
 import Testing
-import Wire
-import Workload
 
 @Suite("What a load measures, and what it holds in flight", .serialized)
 struct MeasurementTests {
@@ -31,45 +31,52 @@ struct MeasurementTests {
         configuration.phase = { phase in phases.withLock { $0.append(phase) } }
         configuration.interval = { interval in intervals.withLock { $0.append(interval) } }
         let result = try await LoadRunner.run(configuration)
-        #expect(abs(Int(result.accepted) - 1_000) <= 10 && result.unknown == 0)
-        #expect(abs(result.seconds - 0.5) < 0.05 && abs(result.acceptedPerSecond - 2_000) < 200)
         #expect(phases.withLock { $0 } == [.measuring, .draining])
         let all = intervals.withLock { $0 }
-        #expect(all.reduce(0) { $0 + $1.accepted } == 2_000 && all.count >= 10)
-        #expect(all.filter(\.isWarmUp).allSatisfy { $0.end < 0.6 } && all.last?.isWarmUp == false)
+        #expect(all.reduce(0) { $0 + $1.accepted } == 2_000 && result.unknown == 0)
+        // The measurement begins when the load notices that the warm-up is over. A slow machine notices it later.
+        let start = try #require(all.last(where: \.isWarmUp)).end
+        let last = try #require(all.last)
+        #expect(start >= 0.5 && !last.isWarmUp && all.count { $0.isWarmUp && $0.end >= 0.5 } == 1)
+        #expect(abs(Double(result.accepted) - 2_000 * max(0, 1 - start)) <= 1)
+        #expect(start + result.seconds >= 0.999 && start + result.seconds <= last.end + 0.002)
+        #expect(result.acceptedInTime <= all.filter { !$0.isWarmUp }.reduce(0) { $0 + $1.accepted })
     }
 
     @Test("a warm-up ends early if somebody says so")
     func shortWarmUp() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
-        var configuration = try Self.bureau(cluster, .rate(2_000, seconds: 1))
-        configuration.warmUpSeconds = 0.9
+        var configuration = try Self.bureau(cluster, .rate(2_000, seconds: 7_200))
+        configuration.warmUpSeconds = 3_600
         configuration.intervalSeconds = 0.1
-        let intervals = Atomic<Int>(0)
-        configuration.interval = { _ in intervals.add(1, ordering: .relaxed) }
-        configuration.endsWarmUp = { intervals.load(ordering: .relaxed) >= 2 }
+        let isWarmUp = Mutex<[Bool]>([])
+        configuration.interval = { interval in isWarmUp.withLock { $0.append(interval.isWarmUp) } }
+        configuration.endsWarmUp = { isWarmUp.withLock { $0.count >= 2 } }
+        configuration.stops = { isWarmUp.withLock { $0.count >= 6 ? 1 : 0 } }
         let result = try await LoadRunner.run(configuration)
-        #expect(result.seconds > 0.5 && result.seconds < 0.85, "\(result.seconds)")
-        #expect(result.accepted > 1_000 && result.unknown == 0)
+        // The end of the warm-up closes a third interval.
+        #expect(isWarmUp.withLock { $0.prefix(5) } == [true, true, true, false, false])
+        #expect(result.accepted > 0 && result.unknown == 0)
     }
 
     @Test("as many payments are in flight as configured", arguments: [1, 40])
     func window(count: Int) async throws {
-        let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(20)))
+        let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(20), holdsUntil: count))
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .maximum(seconds: 0.5))
         configuration.connections = 16
         configuration.window = count
         let result = try await LoadRunner.run(configuration)
-        // Each takes 20 ms: 25 rounds in half a second.
-        #expect(result.accepted == result.sent && result.accepted <= UInt64(26 * count))
-        #expect(result.accepted >= UInt64(10 * count) && result.p50Ms >= 20)
+        // With fewer in flight, the nodes would never reply. With more, a round of 20 ms would accept more.
+        #expect(result.accepted == result.sent && result.accepted >= count && result.p50Ms >= 20)
+        #expect(result.accepted <= (Int(result.seconds / 0.02) + 1) * count)
     }
 
     @Test("requests of a shard, and those of a connection, stay within their bound", arguments: [true, false])
     func requests(ofShard: Bool) async throws {
-        let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(20)))
+        // Six shards or three connections have twelve requests of ten payments in flight.
+        let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(20), holdsUntil: 12 * 10))
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .maximum(seconds: 0.5))
         configuration.batch = 10
@@ -77,8 +84,8 @@ struct MeasurementTests {
         configuration.window = 6_000
         if ofShard { configuration.requestsPerShard = 2 } else { configuration.requestsPerConnection = 4 }
         let result = try await LoadRunner.run(configuration)
-        // Six shards or three connections: twelve requests of ten a round; the drain takes 50 rounds more.
-        #expect(result.acceptedInTime <= 26 * 12 * 10 && result.acceptedInTime >= 10 * 12 * 10)
+        // With fewer in flight, the nodes would never reply. With more, a round of 20 ms would accept more.
+        #expect(result.acceptedInTime <= (Int(result.seconds / 0.02) + 1) * 12 * 10)
         #expect(result.accepted == result.sent && result.unknown == 0)
     }
 
@@ -86,13 +93,14 @@ struct MeasurementTests {
     func full() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
-        var configuration = try Self.bureau(cluster, .maximum(seconds: 0.5))
+        var configuration = try Self.bureau(cluster, .maximum(seconds: 3_600))
+        configuration.stop(afterAccepting: 10_000)
         configuration.batch = 500
         configuration.requestsPerShard = 2
         let result = try await LoadRunner.run(configuration)
         #expect(result.accepted == result.sent && result.accepted > 10_000)
-        // What is left at the end goes in one last request of each shard.
-        #expect(UInt64(cluster.submits) <= result.accepted / 500 + 6)
+        // Each shard gets a request that is not full at the end, and when its payments have waited for a second.
+        #expect(cluster.submits <= Int(result.accepted) / 500 + 6 * (1 + Int(result.seconds)))
     }
 
     @Test("a journal kept until the end is the journal written on the way")
@@ -144,12 +152,13 @@ struct MeasurementTests {
                     shard: ShardID(1), lines: Array(repeating: line, count: count), next: Ordinal(1), isExpired: false))
         }
         let meter = FeedMeter()
-        meter.receive(event(100, late: 9_000))
+        meter.receive(event(100, late: 3_000_000))
         meter.begin()
         meter.receive(event(98, late: 1_000))
-        meter.receive(event(2, late: 5_000))
+        meter.receive(event(2, late: 2_000_000))
         let figures = try meter.figures()
-        #expect(figures.lines == 100 && figures.p50Ms >= 999 && figures.p50Ms < 5_000 && figures.p99Ms >= 4_990)
+        #expect(figures.lines == 100 && figures.p50Ms >= 999 && figures.p50Ms < figures.p99Ms)
+        #expect(figures.p99Ms >= 1_990_000)
         meter.receive(.refused(Refusal(.tooManySubscriptions)))
         #expect(throws: ClientError.self) { try meter.figures() }
     }

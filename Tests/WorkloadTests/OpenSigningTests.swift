@@ -1,12 +1,12 @@
-import ClearingModel
-import Client
-import LocalCluster
 import NIOCore
-import Participants
+import SuanpanClearingModel
 import SuanpanClient
-import TestKit
+import SuanpanClientCore
+import SuanpanLocalCluster
+import SuanpanSimulatedBanks
+import SuanpanTestKit
+import SuanpanWorkload
 import Testing
-import Workload
 
 @Suite("Signings whose outcome no bank has received", .serialized)
 struct OpenSigningTests {

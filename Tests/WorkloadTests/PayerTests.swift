@@ -1,8 +1,8 @@
-import ClearingModel
-import TestKit
+import SuanpanClearingModel
+import SuanpanTestKit
+import SuanpanText
+import SuanpanWorkload
 import Testing
-import Text
-import Workload
 
 @Suite("Payers who resume a purchase after a failed payment", .serialized)
 struct PayerTests {

@@ -1,13 +1,13 @@
-import ClearingModel
-import Client
 import Glibc
 import NIOCore
 import NIOPosix
+import SuanpanClearingModel
 import SuanpanClient
-import TLS
-import TestKit
+import SuanpanClientCore
+import SuanpanTLS
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("The client library", .serialized)
 struct SuanpanClientTests {
@@ -79,7 +79,7 @@ struct SuanpanClientTests {
         let renewed = try cluster.credentials(roles)
         let client = try SuanpanClient(
             topology: cluster.topology, identities: [ClientIdentity(credentials: outdated, renew: { renewed })],
-            timeout: .seconds(5))
+            timeout: .seconds(600))
         defer { client.close() }
         let id = TransactionID(
             debtor: ParticipantID(2), instructing: ParticipantID(1), day: BusinessDay(1), sequence: 1)
@@ -103,13 +103,17 @@ struct SuanpanClientTests {
     func unknownOutcome() async throws {
         let cluster = try LoopbackCluster(nodes: 1, behaviour: .init(bankTime: nil))
         defer { try? cluster.stop() }
-        let client = try cluster.client(timeout: .seconds(600))
+        let client = try cluster.client()
         let (record, cancelled) = (authorised(1), ClientError.outcomeUnknown(.cancelled))
         #expect(try await client.submit(record).outcome == .reserved)
-        let late = await #expect(throws: ClientError.self) { try await client.pay(record, within: .seconds(1)) }
-        guard case .outcomeUnknown(.notFinal) = late else { return #expect(Bool(false), "\(String(describing: late))") }
+        // If the machine is so slow that not even `reserved` arrives in time, the call times out in another way.
+        while true {
+            let late = await #expect(throws: ClientError.self) { try await client.pay(record, within: .seconds(1)) }
+            if case .outcomeUnknown(.notFinal) = try #require(late) { break }
+        }
+        let submits = cluster.submits
         let (first, second) = (Task { try await client.pay(record) }, Task { try await client.pay(record) })
-        while cluster.submits < 4 { await Task.yield() }
+        while cluster.submits < submits + 2 { await Task.yield() }
         first.cancel()
         await #expect(throws: cancelled) { try await first.value }
         client.close()
@@ -175,7 +179,7 @@ struct SuanpanClientTests {
 
 extension LoopbackCluster {
     /// A client of participant 1.
-    func client(timeout: Duration = .seconds(10)) throws -> SuanpanClient {
+    func client(timeout: Duration = .seconds(600)) throws -> SuanpanClient {
         let identity = ClientIdentity(credentials: try credentials([.participant(ParticipantID(1))]))
         return try SuanpanClient(topology: topology, identities: [identity], timeout: timeout)
     }

@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWorkload
 import Testing
-import Workload
 
 @Suite("Payments from abroad in a load")
 struct VisitorTests {

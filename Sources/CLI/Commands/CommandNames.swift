@@ -1,6 +1,6 @@
 import ArgumentParser
-import LocalCluster
-import Text
+import SuanpanLocalCluster
+import SuanpanText
 
 /// Finds a command that does not exist, and names the right one. The argument parser would call it an unexpected
 /// argument, or complain about a flag after it.

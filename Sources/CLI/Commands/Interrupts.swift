@@ -1,7 +1,7 @@
-import CommandSupport
 import Glibc
 import Logging
 import ServiceLifecycle
+import SuanpanCommandSupport
 import UnixSignals
 
 /// Runs long work that stops gracefully on Ctrl-C, on SIGTERM, and when its terminal closes. The work learns of it from

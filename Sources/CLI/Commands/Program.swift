@@ -1,16 +1,16 @@
 import ArgumentParser
-import ClearingModel
-import Codes
-import CommandSupport
-import Configuration
 import Glibc
-import LocalCluster
-import Node
-import Oversight
-import Settlement
+import SuanpanClearingModel
 import SuanpanClient
-import TLS
-import Workload
+import SuanpanCodes
+import SuanpanCommandSupport
+import SuanpanConfiguration
+import SuanpanLocalCluster
+import SuanpanNode
+import SuanpanOversight
+import SuanpanSettlement
+import SuanpanTLS
+import SuanpanWorkload
 
 /// Reads the command line and runs the command. Every error becomes one message and one exit code.
 package enum Program {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import LocalCluster
+import SuanpanLocalCluster
 
 struct Suanpan: ParsableCommand {
     static let configuration = CommandConfiguration(

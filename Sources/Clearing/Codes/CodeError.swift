@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// Why a QR code cannot be paid. The description also says what the payer or the cashier can do.
 package enum CodeError: Error, Hashable, Sendable, CustomStringConvertible {

@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// A TLV field of a merchant's QR code: an id of two digits, a length of two digits, and a value. A value may contain
 /// fields.

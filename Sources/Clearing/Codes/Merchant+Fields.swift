@@ -1,5 +1,5 @@
-import ClearingModel
 import Foundation
+import SuanpanClearingModel
 
 /// What a QR code says about its merchant, for the wallets that cannot look it up in the directory.
 extension Merchant {

@@ -1,6 +1,6 @@
-import ClearingModel
-import TLS
-import Text
+import SuanpanClearingModel
+import SuanpanDigests
+import SuanpanText
 
 /// A merchant-presented QR code, by the EMVCo specification.
 ///

@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// A consumer-presented QR code: a token that a payer shows at the till, for one purchase. It has 24 digits: whose
 /// wallet it is (2), random digits (21), and a check digit.

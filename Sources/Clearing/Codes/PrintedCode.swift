@@ -1,6 +1,6 @@
-import ClearingModel
 import Foundation
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// The network-independent fields of a merchant's QR code. Those for this network's wallets are a `MerchantCode`.
 ///

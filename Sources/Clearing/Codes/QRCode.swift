@@ -1,4 +1,4 @@
-import CQREncode
+import CSuanpanQREncode
 
 /// A QR code (ISO/IEC 18004) with correction level M: a square of dark and light modules that a camera can read.
 package struct QRCode: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Wallets that read the same QR codes, because one institution runs them.
 ///

@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// One line of `rates.csv`. It is valid until the next line of its currency pair is.
 package struct Rate: Hashable, Sendable {

@@ -1,8 +1,8 @@
-import ClearingModel
 import FoundationEssentials
 import Glibc
+import SuanpanClearingModel
+import SuanpanText
 import Synchronization
-import Text
 
 /// `rates.csv`, for a process that runs while rates are added. Each look costs one system call.
 package final class RateFile: Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// The content of `rates.csv`: all rates that the FX provider ever had. The file only grows.
 package struct RateTable: Sendable {

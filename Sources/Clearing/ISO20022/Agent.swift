@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A financial institution, as a message names it.
 package struct Agent: Hashable, Sendable {

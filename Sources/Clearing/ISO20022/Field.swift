@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// An element of a message that a bank has sent. Its methods check what they read, and throw `MessageError`.
 struct Field {

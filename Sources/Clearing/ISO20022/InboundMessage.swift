@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A message that a bank has sent. All that reads it throws `MessageError`.
 package struct InboundMessage: Sendable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Why a message is refused as a whole. It quotes no text of the message, because that may be personal data.
 ///

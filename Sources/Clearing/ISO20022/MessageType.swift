@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// The ISO 20022 messages that Suanpan reads or writes, each in one version.
 package enum MessageType: String, Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 extension TransactionID {
     /// The id in 32 hexadecimal digits, because ISO 20022 has at most 35 characters for an id.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// One transaction of a pacs.002 that Suanpan writes.
 ///

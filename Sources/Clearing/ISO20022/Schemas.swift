@@ -1,4 +1,4 @@
-import CLibXML2
+import CSuanpanLibXML2
 
 /// ISO's XSD files of the messages that banks may send, and of the header.
 ///

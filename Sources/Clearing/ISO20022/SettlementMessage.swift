@@ -1,6 +1,6 @@
-import ClearingModel
-import Settlement
-import Text
+import SuanpanClearingModel
+import SuanpanSettlement
+import SuanpanText
 
 extension SettlementFile {
     /// The net positions as ISO 20022 messages (pacs.009, credit transfers between banks), each behind its header:

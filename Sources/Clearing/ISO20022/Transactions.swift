@@ -1,5 +1,5 @@
-import ClearingModel
-import TLS
+import SuanpanClearingModel
+import SuanpanDigests
 
 /// The references of a payment.
 package struct Identification: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import CLibXML2
+import CSuanpanLibXML2
 
 /// An element of an XML document, as messages of banks have them: with a text or with other elements. libxml2 reads and
 /// writes the documents.

@@ -1,4 +1,4 @@
-import CLibXML2
+import CSuanpanLibXML2
 
 extension XMLElement {
     package static let maximumBytes = 4 << 20

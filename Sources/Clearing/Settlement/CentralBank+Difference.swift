@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// After a loss, the central bank has booked windows that the ledger no longer has in this form. It books one
 /// difference, and then has the sums of the ledger again (docs/internals/decisions/0037-loss-epochs.md).

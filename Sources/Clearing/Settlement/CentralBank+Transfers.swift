@@ -1,6 +1,6 @@
-import ClearingModel
-import Client
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 
 /// Prefunding that a participant deposits with the settlement agent, or withdraws.
 ///

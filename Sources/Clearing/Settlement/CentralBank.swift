@@ -1,6 +1,6 @@
-import ClearingModel
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanText
+import SuanpanWire
 
 /// The books of a simulated central bank: the money that the settlement agent holds there for each participant.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension ClearingCalendar {
     /// When the schedule cuts off next: at midnight, and then every so many seconds.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension UnsafeRawBufferPointer {
     /// The whole number that these digits are; `nil` = something else, or more than 19 digits.

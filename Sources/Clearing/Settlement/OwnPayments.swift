@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// A participant's own list of the payments of a window: a CSV file with the column `id`, and either `amountMinorUnits`
 /// (5200) or `amountDecimal` (52.00). docs/reference/files.md names the other columns that are compared.

@@ -1,4 +1,4 @@
-import Wire
+import SuanpanWire
 
 extension PositionReply {
     /// How much the participant can withdraw now, by the rules of docs/reference/entries.md, "Cash".

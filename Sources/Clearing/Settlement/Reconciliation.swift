@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// How a participant's own list differs from its statement: the findings, in the order of the cluster's ids.
 ///

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Finds out how many purchases were paid after all, although their first payment had failed.
 ///

@@ -1,5 +1,5 @@
-import Text
-import Wire
+import SuanpanText
+import SuanpanWire
 
 extension CentralBank.Difference: SettlementFile {
     /// Every line has the digest. Without a difference, there is only the header.

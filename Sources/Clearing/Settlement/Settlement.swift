@@ -1,7 +1,6 @@
-import ClearingModel
-import Ledger
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanText
+import SuanpanWire
 
 /// What a settlement file has: a window, or the difference after a loss.
 package protocol SettlementFile: Sendable {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Client
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 
 /// Settles closed windows, one after the other. It names the next step. Its driver does the step, and brings the reply.
 ///

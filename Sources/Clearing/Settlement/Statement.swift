@@ -1,6 +1,6 @@
-import ClearingModel
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanText
+import SuanpanWire
 
 /// An id in the order of statements: by debtor, instructing participant, day and sequence.
 struct PaymentKey: Hashable, Comparable {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Client
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 
 /// Gives the ledger back the deposits and withdrawals that it has lost. The central bank's books are right.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Why a wallet must not pay a bill. Nothing was paid now.
 package enum BillRefusal: Error, Hashable, Sendable, CustomStringConvertible {

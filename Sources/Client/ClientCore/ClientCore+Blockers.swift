@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension ClientCore {
     /// Why shards decide nothing at the moment, as texts for people. Looks at all routes, so call it once a second at

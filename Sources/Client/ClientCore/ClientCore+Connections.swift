@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 extension ClientCore {
     /// The connection is open, and its TLS handshake is done.

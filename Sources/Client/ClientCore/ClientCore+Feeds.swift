@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Subscriptions: follows every shard, keeps the cursors, and goes to another replica when one ends or falls silent.
 ///

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Handles replies to a request that was sent more than once, while another try may still be decided.
 extension ClientCore {

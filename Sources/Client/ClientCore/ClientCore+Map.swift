@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// When the client next requests the cluster map, and from whom.
 struct MapWatch {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 extension ClientCore {
     /// Submits one instruction. Its result is a completion with this token and position 0.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 extension ClientCore {
     /// How long the next `tick` may wait. It may become shorter with every call that changes the client.

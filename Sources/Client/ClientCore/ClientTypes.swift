@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Limits and times of one client. The defaults suit a participant's gateway as well as a load generator.
 package struct ClientConfiguration: Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Where a subscriber resumes: the first payment of each shard that it has not received.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Where a shard's log has parted from that of an older epoch. Whatever that epoch had beyond it is lost.
 ///

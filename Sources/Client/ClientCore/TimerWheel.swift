@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A hashed timer wheel. Setting and clearing a timer is O(1). A tick looks only at the buckets that have passed.
 ///

@@ -1,9 +1,9 @@
-import ClearingModel
-import Client
 import NIOCore
 import NIOPosix
-import TLS
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanTLS
+import SuanpanWire
 
 /// The user of a `ClientDriver`. All calls come on the driver's event loop.
 package protocol ClientDriverOwner: AnyObject {

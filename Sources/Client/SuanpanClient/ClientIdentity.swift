@@ -1,5 +1,5 @@
-import ClearingModel
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
 
 /// A certificate, and the participants that the certificate names.
 package struct ClientIdentity: Sendable {

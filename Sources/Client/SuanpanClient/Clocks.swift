@@ -1,5 +1,5 @@
-import CPlatform
-import ClearingModel
+import CSuanpanPlatform
+import SuanpanClearingModel
 
 package enum Clocks {
     package static func monotonic() -> MonotonicTime { MonotonicTime(suanpan_monotonic_nanoseconds()) }

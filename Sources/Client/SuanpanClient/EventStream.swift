@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
 import NIOCore
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 
 /// Events of one shard, in the order of its log.
 public struct EventBatch: Sendable {

@@ -1,10 +1,41 @@
-// A program needs only `import SuanpanClient`.
+// A program needs only `import SuanpanClient`. These are the types of other modules that the library's calls take and
+// return. Each is exported by name, so that the types of the nodes stay out of the program's namespace.
 
-@_exported import ClearingModel
-
-@_exported import struct Client.FeedCursor
-@_exported import struct Wire.FeedFilter
-@_exported import struct Wire.FeedLine
-@_exported import struct Wire.PositionReply
-@_exported import struct Wire.PositionRow
-@_exported import struct Wire.Refusal
+@_exported import enum SuanpanClearingModel.Act
+@_exported import struct SuanpanClearingModel.AuthorisingSide
+@_exported import struct SuanpanClearingModel.Bill
+@_exported import struct SuanpanClearingModel.BusinessDay
+@_exported import struct SuanpanClearingModel.Claim
+@_exported import struct SuanpanClearingModel.ClearingCalendar
+@_exported import struct SuanpanClearingModel.ClusterID
+@_exported import struct SuanpanClearingModel.ClusterTopology
+@_exported import struct SuanpanClearingModel.CurrencyCode
+@_exported import struct SuanpanClearingModel.Decision
+@_exported import struct SuanpanClearingModel.Epoch
+@_exported import struct SuanpanClearingModel.ExchangeOrder
+@_exported import struct SuanpanClearingModel.Instruction
+@_exported import enum SuanpanClearingModel.InstructionKind
+@_exported import struct SuanpanClearingModel.LogIndex
+@_exported import struct SuanpanClearingModel.MerchantID
+@_exported import struct SuanpanClearingModel.NodeID
+@_exported import enum SuanpanClearingModel.Outcome
+@_exported import struct SuanpanClearingModel.ParticipantID
+@_exported import enum SuanpanClearingModel.ParticipantStatus
+@_exported import enum SuanpanClearingModel.Product
+@_exported import enum SuanpanClearingModel.RecordError
+@_exported import struct SuanpanClearingModel.Refund
+@_exported import enum SuanpanClearingModel.RefusalCode
+@_exported import struct SuanpanClearingModel.Resumption
+@_exported import struct SuanpanClearingModel.ShardID
+@_exported import struct SuanpanClearingModel.Signing
+@_exported import enum SuanpanClearingModel.SubmitStatus
+@_exported import struct SuanpanClearingModel.TransactionID
+@_exported import struct SuanpanClearingModel.WallTime
+@_exported import struct SuanpanClearingModel.WindowID
+@_exported import struct SuanpanClearingModel.WindowState
+@_exported import struct SuanpanClientCore.FeedCursor
+@_exported import struct SuanpanWire.FeedFilter
+@_exported import struct SuanpanWire.FeedLine
+@_exported import struct SuanpanWire.PositionReply
+@_exported import struct SuanpanWire.PositionRow
+@_exported import struct SuanpanWire.Refusal

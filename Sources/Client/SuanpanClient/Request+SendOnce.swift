@@ -1,8 +1,8 @@
-import ClearingModel
 import NIOCore
 import NIOPosix
-import TLS
-import Wire
+import SuanpanClearingModel
+import SuanpanTLS
+import SuanpanWire
 
 extension Request {
     /// Sends the request to one address, on a connection of its own. Unlike a client, this needs no topology, and also

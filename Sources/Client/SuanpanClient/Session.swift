@@ -1,8 +1,8 @@
-import ClearingModel
-import Client
 import NIOCore
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 import Synchronization
-import Wire
 
 /// The topology of the newest map that a session has seen, for other threads.
 final class SharedTopology: Sendable {

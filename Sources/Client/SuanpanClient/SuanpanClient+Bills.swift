@@ -1,6 +1,6 @@
-import ClearingModel
-import Client
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 
 extension SuanpanClient {
     /// How long a wallet has to send its payment, and a bank to begin with its response. A wallet that dies blocks the

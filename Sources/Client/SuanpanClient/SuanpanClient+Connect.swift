@@ -1,7 +1,7 @@
-import ClearingModel
 import FoundationEssentials
-import TLS
-import Wire
+import SuanpanClearingModel
+import SuanpanTLS
+import SuanpanWire
 
 extension SuanpanClient {
     /// Connects with the files that a participant gets. The first node that replies supplies the topology.

@@ -1,6 +1,6 @@
-import ClearingModel
-import Client
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 
 extension SuanpanClient {
     /// Where a shard has parted from an older epoch. A cursor at the very end of that epoch goes back to this point.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// What the tools need beyond one `send`: replies that come in pages, or from several shards.
 extension SuanpanClient {

@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWire
 import Synchronization
-import Wire
 
 /// What the cluster knows of a payment.
 public struct PaymentStatus: Hashable, Sendable {

@@ -1,9 +1,9 @@
-import ClearingModel
-import Client
 import NIOCore
 import NIOPosix
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 import Synchronization
-import Wire
 
 /// A connection to a Suanpan cluster, with one certificate.
 ///

@@ -1,6 +1,6 @@
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// The directory of a backup (docs/reference/backup.md). The simulator has one in memory.
 package protocol BackupFiles: AnyObject {
@@ -137,7 +137,7 @@ struct Envelope<Head: WireValue> {
     static func bytes(_ head: Head, of map: ClusterMap) -> Slab {
         var writer = WireWriter()
         writer.u64(magic)
-        writer.u32(NodeLog.formatVersion)
+        writer.u32(Layout.formatVersion)
         writer.u32(0)
         map.topology.cluster.encode(into: &writer)
         writer.u64(map.founding)
@@ -158,7 +158,7 @@ struct Envelope<Head: WireValue> {
         guard slab.count >= end, slab.bytes.loadUnaligned(as: UInt64.self) == Self.magic,
             word(end - 4) == crc32c(UnsafeRawBufferPointer(rebasing: slab.bytes[..<(end - 4)]))
         else { throw .damaged(name) }
-        guard word(8) == NodeLog.formatVersion else { throw .otherVersion(name) }
+        guard word(8) == Layout.formatVersion else { throw .otherVersion(name) }
         var reader = WireReader(UnsafeRawBufferPointer(rebasing: slab.bytes[16..<end - 4]))
         do throws(WireError) {
             cluster = try ClusterID(decoding: &reader)

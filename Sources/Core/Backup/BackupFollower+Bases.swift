@@ -1,6 +1,6 @@
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanWire
 
 /// Fetches checkpoints and runs, and removes the files that no base needs any more.
 ///

@@ -1,6 +1,6 @@
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanWire
 
 /// The steps of `suanpan backup` (docs/internals/decisions/0038-backup.md). Each shard has one request for entries
 /// under way, and one for a base.

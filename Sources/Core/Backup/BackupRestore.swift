@@ -1,7 +1,7 @@
-import ClearingModel
-import Growth
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanLogStore
+import SuanpanWire
 
 /// The step `.restore` of a `Recovery`: gives one replica what a backup has more. The node says what it wants next.
 ///

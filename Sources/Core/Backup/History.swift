@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
 
 /// Consecutive entries of one shard and one term.
 package struct Piece: WireStruct {

@@ -1,6 +1,6 @@
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// From where a shard can be restored (docs/reference/backup.md).
 package struct BackupBase: WireStruct, Hashable {

@@ -1,9 +1,10 @@
-import ClearingModel
-import Growth
-import Ledger
-import LogStore
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanGrowth
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
 
 /// What the heads of a backup's files say (docs/reference/backup.md). It needs about 300 bytes for each piece.
 struct Store {

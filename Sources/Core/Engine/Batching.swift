@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Decides in which loop iterations a node closes the entries of all its shards, and sends their credits. Such an
 /// iteration ends a *round*. Its entries share one write to each peer, and one sync on every node

@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanWire
 
 /// Reports what blocks payments or settlement in the groups that this node leads. Credits that have halted are in
 /// `windowStatus`.

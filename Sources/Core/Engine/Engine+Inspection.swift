@@ -1,8 +1,8 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
 
 /// The state of one group after a loop iteration, for checks from outside the engine. Contains only plain values, so
 /// that copying is fast.

@@ -1,6 +1,6 @@
-import ClearingModel
-import LogStore
-import Raft
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanRaft
 
 /// Handles the events of the log: recovery, durability, reads, damage.
 extension Engine {

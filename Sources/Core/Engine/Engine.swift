@@ -1,8 +1,7 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
 
 /// All replicas of one node. One event loop calls the engine. The engine itself never reads a clock, socket or file:
 /// bytes, times and finished disk operations come in as arguments, and the work for others goes out as effects.

@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import LogStore
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
 
 /// The settings of an engine. They do not change after the start.
 package struct EngineConfiguration: Sendable {

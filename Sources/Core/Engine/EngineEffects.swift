@@ -1,6 +1,6 @@
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanWire
 
 /// Identifies one TLS connection of this node. A new connection may use the slot of an old one, but gets another
 /// generation.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Something that happened on a node and that its operator may want to know. `Engine.emit` reports events.
 package struct EngineEvent: Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 
 /// The work that a running engine does once a second.
 final class Housekeeping {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// For whom a node counts a client's use of shared limits: see `Authority.account`. The accounts of a node are numbered
 /// from 0 on, so that a request needs no hash table.

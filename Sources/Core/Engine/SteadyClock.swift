@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The wall clock that the engine uses. It follows small corrections of the node's wall clock, and ignores large jumps.
 ///

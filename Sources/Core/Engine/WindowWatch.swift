@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Reports why settlement windows do not close on the shards that this node leads, and why there are no more cut-offs.
 ///

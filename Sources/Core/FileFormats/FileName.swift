@@ -1,5 +1,4 @@
-import ClearingModel
-import Ledger
+import SuanpanClearingModel
 
 /// The name of a file in the log's directory.
 package enum FileName: Hashable, Sendable, CustomStringConvertible {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Which node a data directory belongs to. An empty directory gets an identity only from `cluster init`, or with a
 /// new incarnation. So a node never takes an empty new disk for its old one.
@@ -21,63 +21,45 @@ package struct NodeIdentity: Hashable, Sendable {
         self = file.owner
     }
 
-    /// The replica that an identity file names; `nil` if both copies in the file are damaged.
-    ///
-    /// - Throws: if the file is of another cluster, node or format version.
-    package static func replica(
-        in bytes: UnsafeRawBufferPointer, cluster: ClusterID, node: NodeID
-    ) throws(RecoveryError) -> ReplicaID? {
-        guard let header = FileHeader(identityFile: bytes) else { return nil }
-        let replica = ReplicaID(node: node, incarnation: header.owner.replica.incarnation)
-        try NodeIdentity(cluster: cluster, replica: replica).check(header, of: .identity)
-        return replica
-    }
-
     /// The bytes of the identity file: two copies of the same block, with the last generation.
-    func identityFile(generation: UInt64) -> [UInt8] {
+    package func identityFile(generation: UInt64) -> [UInt8] {
         let block = FileHeader(magic: Layout.identityMagic, owner: self, number: generation).encoded()
         return block + block
     }
 
-    /// Refuses a file of another cluster, node, incarnation or format version.
-    func check(_ header: FileHeader, of file: FileName) throws(RecoveryError) {
-        let found = header.owner
-        if header.version != NodeLog.formatVersion { throw .unsupportedVersion(header.version, file: file) }
-        if found.cluster != cluster { throw .foreignCluster(found: found.cluster, configured: cluster, file: file) }
-        if found.replica.node != replica.node {
-            throw .otherNode(found: found.replica.node, configured: replica.node, file: file)
-        }
-        if found.replica.incarnation != replica.incarnation {
-            throw .otherIncarnation(found: found.replica.incarnation, configured: replica.incarnation, file: file)
-        }
-    }
-
-    func encode(into writer: inout some ByteSink & ~Copyable) {
+    package func encode(into writer: inout some ByteSink & ~Copyable) {
         writer.cluster(cluster)
         writer.id(replica.node)
         writer.id(replica.incarnation)
     }
 
-    init(_ bytes: UnsafeRawBufferPointer, _ offset: Int) {
+    package init(_ bytes: UnsafeRawBufferPointer, _ offset: Int) {
         cluster = ClusterID(bytes, offset)
         replica = ReplicaID(node: Layout.id(bytes, offset + 16), incarnation: Layout.id(bytes, offset + 20))
     }
 }
 
 /// The first block of a segment, and each of the two blocks of the identity file.
-struct FileHeader {
-    static let bytes = 4_096
+package struct FileHeader {
+    package static let bytes = 4_096
 
     /// `Layout.segmentMagic` or `Layout.identityMagic`.
-    var magic: UInt64
-    var version = NodeLog.formatVersion
-    var owner: NodeIdentity
+    package var magic: UInt64
+    package var version = Layout.formatVersion
+    package var owner: NodeIdentity
     /// The number of the segment, or the last generation.
-    var number: UInt64
+    package var number: UInt64
     /// The size of the segment in bytes. 0 in the identity file.
-    var size = 0
+    package var size: Int
 
-    func encoded() -> [UInt8] {
+    package init(magic: UInt64, owner: NodeIdentity, number: UInt64, size: Int = 0) {
+        self.magic = magic
+        self.owner = owner
+        self.number = number
+        self.size = size
+    }
+
+    package func encoded() -> [UInt8] {
         var writer = WireWriter(reserving: Self.bytes)
         writer.u64(magic)
         writer.u32(version)
@@ -94,7 +76,7 @@ struct FileHeader {
 
 extension FileHeader {
     /// Reads a header. Returns `nil` if the header is damaged.
-    init?(_ bytes: UnsafeRawBufferPointer, magic: UInt64) {
+    package init?(_ bytes: UnsafeRawBufferPointer, magic: UInt64) {
         guard bytes.count >= 64, Layout.load(bytes, 0, UInt64.self) == magic,
             Layout.isIntact(Layout.slice(bytes, 0, 64))
         else { return nil }
@@ -106,7 +88,7 @@ extension FileHeader {
     }
 
     /// Reads the first undamaged copy in an identity file.
-    init?(identityFile bytes: UnsafeRawBufferPointer) {
+    package init?(identityFile bytes: UnsafeRawBufferPointer) {
         let magic = Layout.identityMagic
         let second = UnsafeRawBufferPointer(rebasing: bytes.dropFirst(Self.bytes))
         guard let header = FileHeader(bytes, magic: magic) ?? FileHeader(second, magic: magic) else { return nil }

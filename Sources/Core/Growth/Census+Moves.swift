@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// A replica that goes from one node to another.
 package struct Move: Hashable, Sendable {

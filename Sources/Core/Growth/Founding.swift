@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// The steps of `cluster init`. It looks at the nodes and names the next request, so it can be interrupted anywhere.
 ///

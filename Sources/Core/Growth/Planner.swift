@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// One change of the map that needs no operator.
 package enum PlannedChange: Hashable, Sendable, CustomStringConvertible {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Why an edit of the map is refused. The text says what to do.
 package struct MapEditError: Error, Hashable, Sendable, CustomStringConvertible {

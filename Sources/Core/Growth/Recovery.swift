@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// The steps of `cluster recover` and of a restore (docs/internals/decisions/0037-loss-epochs.md).
 ///

@@ -1,5 +1,6 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 // Checks copies of a node's files, for a backup.
 

@@ -1,4 +1,5 @@
-import Wire
+import SuanpanFileFormats
+import SuanpanWire
 
 /// A disk operation that the log requests. The log gets one `DiskCompletion` with the same id for each operation.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The operations that the log has emitted, and what the log does next when each of them completes.
 ///

@@ -1,6 +1,7 @@
-import ClearingModel
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanRaft
+import SuanpanWire
 
 /// A position in the node's log. The high 32 bits are the number of the segment, and the low 32 bits are the offset in
 /// this segment.
@@ -193,7 +194,7 @@ package enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
             "\(file) was written by incarnation \(found) of this node, and the node is incarnation \(configured) now: "
                 + Self.anew
         case .unsupportedVersion(let version, let file):
-            "\(file) has format version \(version), this program reads \(NodeLog.formatVersion): "
+            "\(file) has format version \(version), this program reads \(Layout.formatVersion): "
                 + "start the node with the program version that wrote it"
         case .segmentsMissing(let incarnation):
             "the log of incarnation \(incarnation) was here, its segments are gone: bring the files back, or "

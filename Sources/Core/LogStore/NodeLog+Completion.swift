@@ -1,4 +1,4 @@
-import Wire
+import SuanpanWire
 
 extension NodeLog {
     /// Takes the result of an operation. The log may then emit further operations.

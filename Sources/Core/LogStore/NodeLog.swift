@@ -1,5 +1,6 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanRaft
 
 /// The write-ahead log of one node, for all its shards. Records reach the disk in write batches: one write and one sync
 /// for each batch (group commit). The log never touches the disk itself. It emits disk operations and takes their
@@ -24,10 +25,6 @@ import Raft
 /// ```
 /// docs/reference/log.md describes every byte. The log is not thread-safe, so only one thread may use it at a time.
 package struct NodeLog {
-    /// The version in the headers of all files. It changes with every format in the directory, also with
-    /// `EntryHeader.schema`. Write batches have their own version.
-    package static let formatVersion: UInt32 = 9
-
     /// Limits and sizes. Tests use smaller ones.
     package struct Options: Hashable, Sendable {
         package var segmentBytes = Limits.segmentBytes

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Counts durations in fixed ranges, for metrics. `bounds` are in nanoseconds, in ascending order.
 package struct DurationHistogram: Sendable {

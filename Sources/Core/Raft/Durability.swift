@@ -1,5 +1,5 @@
-import ClearingModel
 import DequeModule
+import SuanpanClearingModel
 
 /// Tracks which of a replica's writes are durable. Writes complete in the order in which the replica requested them.
 struct Durability: Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
 import DequeModule
+import SuanpanClearingModel
 
 /// How a leader sends to a follower.
 package enum FollowerState: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// The replicas of a group. A replica uses the newest membership in its log, committed or not (Raft §6).
 package struct Membership: WireValue, Hashable, CustomStringConvertible {

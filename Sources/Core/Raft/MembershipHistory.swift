@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// All memberships that may still be in force: first the committed one, last the current one. A truncation of the log
 /// brings back an earlier one (Raft §6).

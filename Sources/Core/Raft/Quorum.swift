@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Finds quorums. Groups are small, so counting is faster than sorting and needs no memory.
 package enum Quorum {

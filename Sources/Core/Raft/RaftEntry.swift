@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// What the payload of a log entry is. The log and the wire contain the raw values, so they never change.
 package enum EntryKind: UInt8, Sendable, CaseIterable {

@@ -1,5 +1,5 @@
-import ClearingModel
 import DequeModule
+import SuanpanClearingModel
 
 /// What a replica knows about its log: the term of every entry, and the newest entries themselves.
 ///

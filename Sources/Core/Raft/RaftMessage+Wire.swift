@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 // Layout, little endian. Several messages stand behind each other in one frame.
 //

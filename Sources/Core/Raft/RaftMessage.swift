@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A message between two replicas of a group. The network may lose, repeat, delay and reorder messages.
 package struct RaftMessage: Hashable, Sendable {

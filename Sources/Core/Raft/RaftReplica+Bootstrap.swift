@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // Bootstrap. A replica on a new disk cannot know why the disk is new. The group may be new. Or the disk may replace a
 // lost one that contained votes and acknowledged entries: an operator can give both the same replica id. So the replica

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // The leader's wall clock becomes ledger time, which never goes back, closes business days and lets requests expire. So
 // a leader timestamps no entry before it has compared its clock with a quorum, and after its clock has jumped.

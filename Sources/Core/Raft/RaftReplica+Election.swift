@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // Elections follow Raft §5.2 and §5.4.1, with pre-votes (thesis §9.6). They do not disrupt a live leader (thesis
 // §4.2.3).

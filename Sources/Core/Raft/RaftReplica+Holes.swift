@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // A hole is a part of the log that cannot be read. Recovery finds it from the entries around it:
 //

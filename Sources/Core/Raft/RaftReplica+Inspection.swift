@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The values that an outside check compares after every step of a replica. They are copied without an allocation.
 package struct RaftInspection: Equatable, Sendable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // Used in both roles: adding entries to the log, commits, and a follower's acknowledgements.
 extension RaftReplica {

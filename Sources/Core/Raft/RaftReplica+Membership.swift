@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // Membership changes replace one replica at a time (Raft §6, thesis §4.1 to §4.2). A membership is in force as soon as
 // it is in the log. A leader proposes a change only after the previous change and an entry of its term are committed.

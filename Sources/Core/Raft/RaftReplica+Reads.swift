@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // Linearizable reads without a write to the log, by ReadIndex (Raft thesis §6.4). One round of heartbeats confirms the
 // leadership for all reads that arrived before the round. Later reads wait for the next one. No clock is needed.

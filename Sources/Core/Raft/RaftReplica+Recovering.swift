@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // Recovery of a replica whose disk may have lost promises (votes and acknowledgements). A replica that starts with
 // `Fence.noVote` may have voted in terms, and acknowledged entries, that it does not know any more. Until it has a

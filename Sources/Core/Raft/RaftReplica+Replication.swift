@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 // The leader's side of replication: Raft §5.3, §5.4.2. Entries leave before they are synced here (thesis §10.2.1).
 extension RaftReplica {

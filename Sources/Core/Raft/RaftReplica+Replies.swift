@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // What a leader learns from a reply: what the follower has, that it is live, what to send next, and what is committed.
 extension RaftReplica {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // The start of the log moves forward (`compact`). A follower that needs older entries gets a snapshot.
 extension RaftReplica {

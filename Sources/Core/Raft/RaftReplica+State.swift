@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // The values of a replica that others may read.
 extension RaftReplica {

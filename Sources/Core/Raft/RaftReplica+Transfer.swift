@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // A leader can transfer its leadership (Raft thesis §3.10). It does so by itself if its log thread has not synced for
 // too long, or if its clock does not agree with its voters' clocks (see RaftReplica+Clocks.swift).

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // Unsafe recovery lets a group continue when its quorum is lost for ever. This breaks a guarantee of Raft: entries that
 // only the lost replicas had are gone, although they may have been acknowledged. Only an operator can decide that.

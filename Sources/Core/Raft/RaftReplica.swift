@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// One replica of one Raft group. Its inputs are method calls; it appends its effects to the caller's array. It does
 /// nothing else: it uses no clock, socket, disk or random source. The same calls always give the same effects.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Appends fixed-width values, little endian. A `WireWriter` grows when needed; a `SlabBuilder` has a fixed capacity.
 public protocol ByteSink: ~Copyable {

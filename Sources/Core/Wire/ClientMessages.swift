@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A message between a client and a node that is small or rare. Such a message is encoded and decoded as a whole.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Requests a node's view of the cluster.
 public struct ClusterRequest: Request, Hashable {

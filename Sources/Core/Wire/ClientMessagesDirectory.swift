@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// One change of the directory. The case contains the new item.
 public enum DirectoryChange: Hashable, Sendable {

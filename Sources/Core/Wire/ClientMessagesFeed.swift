@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The payments that a subscriber is notified of.
 public struct FeedFilter: OptionSet, Hashable, Sendable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The number comes first. A topology's own bytes leave out what clients do not need, so that follows them.
 extension ClusterMap: WireStruct {

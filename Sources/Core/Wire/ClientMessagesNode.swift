@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A request that the node's process serves, and not its engine. Its argument and its reply are text, because only
 /// tools of the same version read them.

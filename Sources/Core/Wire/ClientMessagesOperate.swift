@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// An operator's command to a node.
 public enum Operation: Hashable, Sendable {

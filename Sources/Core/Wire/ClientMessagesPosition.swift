@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Queries a participant's position at the leader of its home shard. The leader replies after it has confirmed that it
 /// leads.

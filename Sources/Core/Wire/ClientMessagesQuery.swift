@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Queries the outcomes of 1 to 8,192 ids of one shard. It only reads.
 public struct Query: Request, Hashable {

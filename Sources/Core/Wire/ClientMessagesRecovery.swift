@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// One step of `cluster recover` on one node. Each step is harmless when repeated. Also a node on an empty disk serves
 /// it.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The first 24 bytes of a `submit` or `query` frame and of their replies, with the frame header. The struct has the
 /// same bytes in memory as on the wire. So every payment needs one append here instead of seven.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// An operation on the settlement windows. It takes effect when the directory has committed it.
 ///

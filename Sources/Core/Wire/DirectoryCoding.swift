@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // The bytes of participants, permissions, merchants, the calendar and the secret. Messages and log entries use the same
 // bytes.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The type of a frame. The raw values are part of the protocol and never change.
 public enum FrameType: UInt8, Sendable, CaseIterable {

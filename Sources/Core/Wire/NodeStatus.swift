@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What a node reports about itself, as JSON: to a `NodeRequest`, and at `/status` on its admin port.
 public struct NodeStatus: Codable, Hashable, Sendable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A client's message that gets one reply, or a `Refusal`.
 ///

@@ -1,11 +1,10 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
 
 /// SipHash-1-3 (Aumasson and Bernstein, "SipHash: a fast short-input PRF"): one compression round, three finalisation
 /// rounds. It hashes ids, credit batches and states. All words are little endian.
-package struct SipHash: Hashable, Sendable {
-    package let key0: UInt64
-    package let key1: UInt64
+public struct SipHash: Hashable, Sendable {
+    public let key0: UInt64
+    public let key1: UInt64
 
     package init(key0: UInt64, key1: UInt64) {
         self.key0 = key0
@@ -41,13 +40,14 @@ package struct SipHash: Hashable, Sendable {
         SipHash(purpose, of: secret).key0 | 1
     }
 
-    private struct State {
-        var v0: UInt64
-        var v1: UInt64
-        var v2: UInt64
-        var v3: UInt64
+    @usableFromInline
+    struct State {
+        @usableFromInline var v0: UInt64
+        @usableFromInline var v1: UInt64
+        @usableFromInline var v2: UInt64
+        @usableFromInline var v3: UInt64
 
-        @inline(__always)
+        @inlinable @inline(__always)
         init(_ key0: UInt64, _ key1: UInt64) {
             v0 = key0 ^ 0x736F_6D65_7073_6575
             v1 = key1 ^ 0x646F_7261_6E64_6F6D
@@ -55,7 +55,7 @@ package struct SipHash: Hashable, Sendable {
             v3 = key1 ^ 0x7465_6462_7974_6573
         }
 
-        @inline(__always)
+        @inlinable @inline(__always)
         mutating func round() {
             v0 = v0 &+ v1
             v1 = (v1 << 13 | v1 >> 51) ^ v0
@@ -69,14 +69,14 @@ package struct SipHash: Hashable, Sendable {
             v2 = v2 << 32 | v2 >> 32
         }
 
-        @inline(__always)
+        @inlinable @inline(__always)
         mutating func absorb(_ word: UInt64) {
             v3 ^= word
             round()
             v0 ^= word
         }
 
-        @inline(__always)
+        @inlinable @inline(__always)
         mutating func finish() -> UInt64 {
             v2 ^= 0xFF
             round()
@@ -87,8 +87,8 @@ package struct SipHash: Hashable, Sendable {
     }
 
     /// Hash of the 16 little-endian bytes of two words.
-    @inline(__always)
-    func hash(_ a: UInt64, _ b: UInt64) -> UInt64 {
+    @inlinable @inline(__always)
+    public func hash(_ a: UInt64, _ b: UInt64) -> UInt64 {
         var state = State(key0, key1)
         state.absorb(a)
         state.absorb(b)

@@ -1,4 +1,4 @@
-import CChecksum
+import CSuanpanChecksum
 
 /// CRC-32C of bytes. `crc` is the checksum of the bytes before them; 0 = there are none.
 @inlinable

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // The bytes of the cluster's topology, as in a `clusterReply`.
 

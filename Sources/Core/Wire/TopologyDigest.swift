@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Everything in a map that never changes, except the cluster's id: one number for each key of the topology file.
 ///

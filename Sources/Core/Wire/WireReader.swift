@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What is wrong with bytes that came from outside.
 public enum WireError: Error, Hashable, Sendable, CustomStringConvertible {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A value that writes itself to bytes and reads itself from them.
 public protocol WireValue: Sendable {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Text
-import Workload
+import SuanpanClearingModel
+import SuanpanText
+import SuanpanWorkload
 
 /// An agreement, as the payer's bank keeps it: one institution may debit one account.
 package struct Agreement: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Glibc
-import Workload
+import SuanpanWorkload
 
 /// The agreements that the simulated banks of a cluster keep, in a file.
 ///

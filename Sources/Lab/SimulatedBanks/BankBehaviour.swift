@@ -1,6 +1,6 @@
-import ClearingModel
 import Glibc
-import Workload
+import SuanpanClearingModel
+import SuanpanWorkload
 
 /// How simulated banks respond to authorisation requests. The same request always gets the same responses.
 package struct BankBehaviour: Hashable, Sendable {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
-import Wire
-import Workload
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
+import SuanpanWorkload
 
 /// The work of the banks, without sockets and clocks.
 ///

@@ -1,9 +1,9 @@
-import ClearingModel
-import Client
 import NIOCore
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
-import Workload
+import SuanpanClientCore
+import SuanpanWire
+import SuanpanWorkload
 
 /// Running banks, on one event loop. All responses of a loop iteration leave together.
 final class BankEngine: ClientDriverOwner {

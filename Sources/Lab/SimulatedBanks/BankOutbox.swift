@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Responses on their way to the cluster. Each lane has an open batch, which leaves with the next loop iteration. A
 /// batch stays here until all its responses have results.

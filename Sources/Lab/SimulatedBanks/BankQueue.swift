@@ -1,5 +1,5 @@
-import ClearingModel
 import DequeModule
+import SuanpanClearingModel
 
 /// Responses that leave later, in buckets. A bucket stands for 5 ms, so that many responses share a request.
 struct BankQueue {

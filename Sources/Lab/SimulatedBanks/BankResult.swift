@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// The requests and responses of simulated banks, and what became of the payments.
 package struct BankResult: Hashable, Sendable {

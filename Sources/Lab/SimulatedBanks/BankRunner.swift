@@ -1,8 +1,8 @@
-import ClearingModel
 import NIOCore
 import NIOPosix
+import SuanpanClearingModel
 import SuanpanClient
-import Workload
+import SuanpanWorkload
 
 package struct BankConfiguration: Sendable {
     package var topology: ClusterTopology

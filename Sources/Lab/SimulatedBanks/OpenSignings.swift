@@ -1,8 +1,8 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
-import Workload
+import SuanpanClientCore
+import SuanpanWire
+import SuanpanWorkload
 
 /// Signings whose outcome no bank has received, because the program that has approved is gone. New banks query the
 /// cluster for it. Otherwise an agreement could stay although its signing has failed.

@@ -1,6 +1,6 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
 import Synchronization
 
 /// What a load observes, for each shard and millisecond: how many payments were accepted, and the latest ledger time

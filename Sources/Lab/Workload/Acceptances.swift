@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// When shards accepted payments, as a load has observed it. It is exact to a millisecond.
 package struct Acceptances: Sendable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The accounts of a load. They are the same in every run, and need no table: a token follows from a participant, a
 /// kind of holder and a rank. The lower its rank, the more active is an account (Zipf's law).

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Draws a random index with given weights, in constant time (alias method: Walker 1977, Vose 1991).
 package struct AliasTable: Sendable {

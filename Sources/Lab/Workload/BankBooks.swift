@@ -1,7 +1,6 @@
-import ClearingModel
-import Text
-import Wire
-import Workload
+import SuanpanClearingModel
+import SuanpanText
+import SuanpanWire
 
 /// What the participants have booked from their notifications alone. The ledger gets the same sums in another way: from
 /// its accounts, and from the credits that other shards send.

@@ -1,8 +1,8 @@
-import ClearingModel
-import Client
 import NIOCore
 import NIOPosix
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
 
 /// Sends given records in batches, as fast as the cluster takes them, and only counts the results. Unlike a load, it
 /// sends no record again that a leader has logged and then refused.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Which participants are paid.
 package enum LoadCredits: String, Codable, Sendable, CaseIterable {

@@ -1,5 +1,5 @@
-import ClearingModel
 import Histogram
+import SuanpanClearingModel
 
 /// How long the payments of one debtor took, by outcome.
 struct DebtorStatistics {

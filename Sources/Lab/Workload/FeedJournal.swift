@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 import Synchronization
-import Wire
 
 /// Writes the notifications of subscribers to a journal. An audit compares it with the log.
 ///

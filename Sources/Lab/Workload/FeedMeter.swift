@@ -1,8 +1,8 @@
-import Client
 import Histogram
 import SuanpanClient
+import SuanpanClientCore
+import SuanpanWire
 import Synchronization
-import Wire
 
 /// Counts the payments that subscribers are notified of, and measures how late they are notified of them.
 ///

@@ -1,10 +1,10 @@
-import ClearingModel
-import Client
 import Glibc
 import NIOPosix
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanText
+import SuanpanWire
 import Synchronization
-import Text
-import Wire
 
 /// Writes lines to a file on its own thread. The event loop only appends to a buffer, so it never waits for the file.
 final class LineFile {

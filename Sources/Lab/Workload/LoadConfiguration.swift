@@ -1,6 +1,6 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
 
 package struct LoadConfiguration: Sendable {
     package var topology: ClusterTopology

@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
+import SuanpanClientCore
+import SuanpanWire
 
 /// How payments end.
 ///

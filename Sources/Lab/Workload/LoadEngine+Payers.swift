@@ -1,5 +1,5 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
+import SuanpanClientCore
 
 /// Payers who resume after a failed payment. Their purchase is paid once, because a note says first which payment
 /// replaces the failed one.

@@ -1,5 +1,5 @@
-import ClearingModel
 import NIOCore
+import SuanpanClearingModel
 import SuanpanClient
 
 /// What a running load reports, and its end.

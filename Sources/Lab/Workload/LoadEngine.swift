@@ -1,7 +1,7 @@
-import ClearingModel
 import NIOCore
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
+import SuanpanWire
 
 /// A running load, on one event loop.
 ///

@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// The figures of one interval of a load. An interval is usually a second.
 package struct LoadInterval: Codable, Hashable, Sendable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Collects payments into larger requests. Each pair of identity and shard is a lane, with one open batch.
 struct LoadLanes {

@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// How many payments per second a load sends, and for how long.
 package struct LoadPlan: Codable, Hashable, Sendable {

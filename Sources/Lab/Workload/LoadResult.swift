@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// The result of a load.
 ///

@@ -1,6 +1,6 @@
-import ClearingModel
 import NIOCore
 import NIOPosix
+import SuanpanClearingModel
 import Synchronization
 
 package enum LoadRunner {

@@ -1,7 +1,7 @@
-import CPlatform
-import ClearingModel
-import Client
+import CSuanpanPlatform
 import Histogram
+import SuanpanClearingModel
+import SuanpanClientCore
 
 /// All counters of a load. Latencies are in microseconds, up to an hour, with three significant digits.
 struct LoadStatistics {

@@ -1,5 +1,5 @@
-import ClearingModel
 import Glibc
+import SuanpanClearingModel
 
 /// Makes amounts with a log-normal distribution, in minor units. The smallest amount is 1.
 struct LogNormal {

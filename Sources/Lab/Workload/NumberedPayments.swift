@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Payments and refunds that follow from their numbers. So a sender can repeat any of a billion, and remembers none.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The payments of a load that have no outcome yet. A load whose payments need authorisation needs this list.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A payment between two given accounts. It has no id yet.
 struct Transfer: Hashable, Sendable {

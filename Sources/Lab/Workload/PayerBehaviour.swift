@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// How the payers of a load resume after a failed payment. This is a model: real networks do not publish such figures.
 package struct PayerBehaviour: Hashable, Sendable {

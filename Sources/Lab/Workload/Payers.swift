@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The payers of a load whose payments have failed. Some of them resume, and pay for the same purchase again.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Which payments a load sends.
 package enum LoadMix: String, Codable, Sendable, CaseIterable {

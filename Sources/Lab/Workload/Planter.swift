@@ -1,6 +1,6 @@
-import ClearingModel
-import Client
-import Text
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanText
 
 /// Plants attempts of each `Pattern` among the payments of a load. Money moves on only after it has arrived.
 package struct Planter: Sendable {

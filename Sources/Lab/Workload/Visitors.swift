@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Who pays domestic merchants from abroad. These payments have no message, so their digest is 0.
 package struct LoadAbroad: Sendable {

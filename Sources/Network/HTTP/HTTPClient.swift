@@ -1,7 +1,7 @@
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import TLS
+import SuanpanTLS
 
 /// Sends requests to one server. It waits for a limited time, and for a limited number of bytes.
 ///

@@ -1,6 +1,6 @@
 import NIOCore
-import TLS
-import Wire
+import SuanpanTLS
+import SuanpanWire
 
 /// Puts a `TLSSession` into a pipeline: it decrypts for the handlers behind it, and encrypts what they write.
 /// `SecureConnection` cannot do that, because it is the end of its pipeline.

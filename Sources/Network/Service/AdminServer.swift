@@ -1,10 +1,10 @@
-import HTTP
 import NIOCore
-import TLS
+import SuanpanHTTP
+import SuanpanTLS
 
-/// Serves the node's status and metrics over plain HTTP. Nobody can change anything through it.
+/// Serves the status and metrics of a process over plain HTTP. Nobody can change anything through it.
 ///
-/// The node's event loop has more important work. So the server works in rounds, and the work of a round is limited
+/// The event loop has more important work. So the server works in rounds, and the work of a round is limited
 /// whatever the callers do: the server accepts a few connections, reads each connection once, and makes each page once.
 /// All requests that wait for the same page get the same bytes.
 package final class AdminServer {
@@ -21,7 +21,7 @@ package final class AdminServer {
 
     package var port: Int { listener?.port ?? 0 }
     /// The utilisation of the connection limit.
-    var fill: Double { http.fill }
+    package var fill: Double { http.fill }
 
     private init(_ pages: [String: () -> HTTPResponse], timeout: TimeAmount) {
         routes = HTTPRoutes(pages)

@@ -1,7 +1,7 @@
-import ClearingModel
 import Logging
+import SuanpanClearingModel
+import SuanpanText
 import Synchronization
-import Text
 
 /// Writes log lines on its own thread, so that a slow terminal or a full pipe never delays the caller.
 ///
@@ -39,6 +39,10 @@ package final class LogSink: Sendable {
         /// Lines that did not fit into the queue.
         let dropped = Atomic<UInt64>(0)
     }
+
+    /// The event that the sink itself logs after it has dropped lines.
+    package static let linesDropped =
+        (key: "log_lines_dropped", level: Logger.Level.warning, message: "log lines dropped")
 
     /// The last lines that were written.
     package let recent = RecentLog()

@@ -1,7 +1,7 @@
-import ClearingModel
 import Glibc
 import Logging
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// Writes lines in a `LogFormat`. Runs on the sink's thread.
 struct LogWriter {
@@ -101,11 +101,11 @@ struct LogWriter {
         let dropped = total.leftOut
         total = Window(start: now)
         guard dropped > 0 else { return }
-        let event = NodeEvent.logLinesDropped
+        let event = LogSink.linesDropped
         format(
             LogSink.Line(
-                time: clock.wall, level: event.definition.level, message: event.definition.message,
-                metadata: ["event": .string(event.rawValue), "count": "\(dropped)"], error: nil))
+                time: clock.wall, level: event.level, message: event.message,
+                metadata: ["event": .string(event.key), "count": "\(dropped)"], error: nil))
     }
 
     private mutating func write(_ line: LogSink.Line) {

@@ -1,4 +1,4 @@
-import CPlatform
+import CSuanpanPlatform
 import Glibc
 
 /// A thread whose end another thread can wait for. It receives no signals; other threads of the process handle them.

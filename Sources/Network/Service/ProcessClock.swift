@@ -1,6 +1,6 @@
-import CPlatform
-import ClearingModel
+import CSuanpanPlatform
 import Glibc
+import SuanpanClearingModel
 
 /// The clocks of this process. `wallOffset` injects clock skew.
 package struct ProcessClock: Sendable {
@@ -17,7 +17,7 @@ package struct ProcessClock: Sendable {
     /// User and system time of the process, in nanoseconds.
     package static var cpu: UInt64 { suanpan_process_cpu_nanoseconds() }
     /// CPU time of the calling thread, in nanoseconds.
-    static var threadCPU: UInt64 { suanpan_thread_cpu_nanoseconds() }
+    package static var threadCPU: UInt64 { suanpan_thread_cpu_nanoseconds() }
 
     /// The resident set size.
     package static var residentBytes: UInt64 { suanpan_resident_bytes() }

@@ -1,6 +1,6 @@
 import DequeModule
+import SuanpanWire
 import Synchronization
-import Wire
 
 /// The last lines of the node's log, for operators on other machines. Any thread may use it.
 package final class RecentLog: Sendable {

@@ -1,7 +1,7 @@
 import Glibc
 import NIOCore
 import NIOPosix
-import TLS
+import SuanpanTLS
 
 /// The kernel ends a connection if the other side does not respond for this long. This covers two cases. A machine that
 /// lost its power cannot close its connections. And a client that never reads would keep its replies in memory for
@@ -10,7 +10,7 @@ package let socketTimeout = TimeAmount.seconds(30)
 
 extension Channel {
     /// Sets the options of a new connection. Called on the event loop.
-    func configure(timeout: TimeAmount) throws {
+    package func configure(timeout: TimeAmount) throws {
         let options = try SecureConnection.setOptions(of: self)
         // How many milliseconds the other side may leave sent bytes unacknowledged, or refuse to receive more. The
         // limit also applies to keep-alive probes, where it replaces their maximum number (tcp(7)).
@@ -26,7 +26,7 @@ extension Channel {
 /// Accepts connections on one address. All of them use the same event loop.
 package final class Listener {
     /// All addresses of this machine: IPv6 and IPv4, or only IPv4 if the machine has no IPv6.
-    static var everywhere: String {
+    package static var everywhere: String {
         let probe = socket(AF_INET6, Int32(SOCK_STREAM.rawValue), 0)
         guard probe >= 0 else { return "0.0.0.0" }
         Glibc.close(probe)

@@ -1,5 +1,5 @@
-import COpenSSL
-import ClearingModel
+import CSuanpanOpenSSL
+import SuanpanClearingModel
 
 /// The time during which a certificate is valid, in whole seconds.
 package struct CertificateValidity: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import COpenSSL
+import CSuanpanOpenSSL
 
 /// What identifies a certificate for ever: the key of its issuer, and the serial number that the issuer has given it.
 struct CertificateMark: Hashable, Sendable {

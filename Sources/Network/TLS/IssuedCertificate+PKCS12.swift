@@ -1,4 +1,4 @@
-import COpenSSL
+import CSuanpanOpenSSL
 
 extension IssuedCertificate {
     /// Certificate and key as a PKCS #12 file, which browsers import.

@@ -1,4 +1,4 @@
-import COpenSSL
+import CSuanpanOpenSSL
 
 /// Supplies no password. Otherwise OpenSSL would prompt for one on the terminal.
 let noPassword: @convention(c) (UnsafeMutablePointer<CChar>?, Int32, Int32, UnsafeMutableRawPointer?) -> Int32 =

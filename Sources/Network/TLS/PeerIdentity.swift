@@ -1,5 +1,5 @@
-import COpenSSL
-import ClearingModel
+import CSuanpanOpenSSL
+import SuanpanClearingModel
 
 /// The identity of the other side: the URIs of its verified certificate.
 package struct PeerIdentity: Hashable, Sendable, CustomStringConvertible {

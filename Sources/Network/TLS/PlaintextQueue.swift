@@ -1,4 +1,4 @@
-import Wire
+import SuanpanWire
 
 /// The bytes of one connection that wait to be encrypted. Slabs are queued by reference, so nothing is copied.
 package struct PlaintextQueue {

@@ -1,5 +1,5 @@
-import COpenSSL
-import ClearingModel
+import CSuanpanOpenSSL
+import SuanpanClearingModel
 
 /// Owns one list of revoked certificates (an X.509 CRL) and frees it. Each authority has its own list.
 final class RevocationList {

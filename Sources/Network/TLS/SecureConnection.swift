@@ -1,6 +1,6 @@
 import Glibc
 import NIOCore
-import Wire
+import SuanpanWire
 
 /// Events of a `SecureConnection`, called on its event loop.
 ///

@@ -1,5 +1,5 @@
-import COpenSSL
-import ClearingModel
+import CSuanpanOpenSSL
+import SuanpanClearingModel
 
 /// The contents of a certificate, and whether it is accepted now. For operators.
 package struct StoredCertificate: Hashable, Sendable {

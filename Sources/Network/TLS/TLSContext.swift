@@ -1,5 +1,5 @@
-import COpenSSL
-import ClearingModel
+import CSuanpanOpenSSL
+import SuanpanClearingModel
 
 /// The PEM texts of one side: the certificates of the cluster's authorities, its own certificate (with chain) and its
 /// private key.

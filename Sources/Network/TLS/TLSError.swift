@@ -1,4 +1,4 @@
-import COpenSSL
+import CSuanpanOpenSSL
 
 /// Why TLS refused a connection, or why credentials cannot be used. Every text says what to check.
 package enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {

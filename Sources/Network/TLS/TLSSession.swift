@@ -1,4 +1,4 @@
-import COpenSSL
+import CSuanpanOpenSSL
 import NIOCore
 
 /// One TLS connection that only transforms bytes; it has no socket. It belongs to one event loop.

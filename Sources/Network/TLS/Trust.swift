@@ -1,4 +1,4 @@
-import COpenSSL
+import CSuanpanOpenSSL
 
 /// The trust store. It accepts the holders of certificates that one of the cluster's authorities has issued and not
 /// revoked.

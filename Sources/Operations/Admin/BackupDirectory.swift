@@ -1,8 +1,8 @@
-import Backup
 import Glibc
-import LocalCluster
+import SuanpanBackup
+import SuanpanLocalCluster
+import SuanpanWire
 import SystemPackage
-import Wire
 
 /// A backup in a directory. Only its owner may read it, because it has the cluster's secret.
 package final class BackupDirectory: BackupFiles {

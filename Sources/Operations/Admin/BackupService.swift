@@ -1,13 +1,13 @@
-import Backup
-import ClearingModel
-import HTTP
-import LocalCluster
-import Meters
 import NIOCore
 import NIOPosix
+import SuanpanBackup
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanHTTP
+import SuanpanLocalCluster
+import SuanpanMeters
+import SuanpanWire
 import Synchronization
-import Wire
 
 /// Drives a `BackupFollower` with the nodes of a workspace, and serves its metrics.
 package final class BackupService: Sendable {

@@ -1,10 +1,10 @@
-import Backup
-import ClearingModel
-import Growth
-import LocalCluster
-import Settlement
+import SuanpanBackup
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
+import SuanpanGrowth
+import SuanpanLocalCluster
+import SuanpanSettlement
+import SuanpanWire
 
 /// Drives a `Recovery` with the nodes and the central bank of a workspace. The nodes may run on any machine.
 package struct Recoverer: Sendable {

@@ -1,11 +1,11 @@
-import ClearingModel
-import Client
-import ISO20022
-import LocalCluster
-import Settlement
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Wire
+import SuanpanClientCore
+import SuanpanISO20022
+import SuanpanLocalCluster
+import SuanpanSettlement
+import SuanpanText
+import SuanpanWire
 
 /// Drives a `SettlementAgent` with the cluster and the central bank of a workspace. It may be cancelled or killed at
 /// any moment: the next one goes on, and no window is settled twice.

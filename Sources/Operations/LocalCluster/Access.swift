@@ -1,7 +1,7 @@
-import ClearingModel
-import CommandSupport
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
+import SuanpanCommandSupport
+import SuanpanWire
 
 /// Makes clients for the tools. Each one uses the certificate that its work needs, from the workspace.
 package enum Access {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Configuration
-import TLS
-import Text
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanDigests
+import SuanpanText
 
 /// Blocks as CSV: `participant`, `accountToken` or `accountNumber`, and `scope` (by default `both`). Other columns are
 /// ignored, so that a file may have a reason, or the figures of a trace.

@@ -1,5 +1,5 @@
-import Text
-import Wire
+import SuanpanText
+import SuanpanWire
 
 /// What an import does to the records that the directory has.
 extension DirectoryFile {

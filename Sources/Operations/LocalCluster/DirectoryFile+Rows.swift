@@ -1,8 +1,8 @@
-import ClearingModel
-import Codes
-import TLS
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanCodes
+import SuanpanDigests
+import SuanpanText
+import SuanpanWire
 
 /// Turns one row of a CSV file into a participant, a permission, a merchant or a block. Checks every field, so that the
 /// user sees all errors of the row at once.

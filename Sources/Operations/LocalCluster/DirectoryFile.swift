@@ -1,8 +1,8 @@
-import ClearingModel
-import Configuration
-import TLS
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanDigests
+import SuanpanText
+import SuanpanWire
 
 /// Participants, permissions or merchants as CSV. `participants import` reads this form, and `participants list --csv`
 /// writes it.

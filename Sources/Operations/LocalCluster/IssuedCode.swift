@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What a simulated wallet remembers of a code that it has issued to a payer. The code itself is random.
 package struct IssuedCode: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
 import Glibc
+import SuanpanClearingModel
 
 /// Why a command on a local cluster failed. The text says what the user can do next.
 package enum LaunchError: Error, Codable, Sendable, CustomStringConvertible {

@@ -1,7 +1,7 @@
-import ClearingModel
+import SuanpanClearingModel
 import SuanpanClient
-import TLS
-import Wire
+import SuanpanTLS
+import SuanpanWire
 
 /// Sends a `FoundRequest` to a node with the operator's certificate. The node need not be in the map, or have data.
 package struct NodeProbe: Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// Profiles of participants. It finds the participant that somebody has named, and shows names beside ids.
 package struct ParticipantNames: Sendable {

@@ -1,8 +1,8 @@
 import AsyncAlgorithms
-import ClearingModel
-import Client
-import CommandSupport
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
+import SuanpanCommandSupport
 
 extension SuanpanClient {
     /// Replays the notifications of shards, from the oldest payment that they keep to where their logs end now. That

@@ -1,8 +1,8 @@
-import ClearingModel
-import Client
-import CommandSupport
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanClientCore
+import SuanpanCommandSupport
+import SuanpanText
 
 /// The result of a payment for people and for scripts: its outcome, what to do next, and the exit code.
 package struct PaymentReport: Sendable {

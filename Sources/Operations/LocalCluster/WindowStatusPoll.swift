@@ -1,7 +1,7 @@
-import ClearingModel
-import Settlement
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
+import SuanpanSettlement
+import SuanpanWire
 
 /// The status of the windows: what the directory has decided, and how far each shard is.
 package struct WindowStatusPoll: Sendable {

@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
+import SuanpanWire
 
 extension Workspace {
     /// Sends changes to the directory, as an operator. Throws an error that names the first refused change.

@@ -1,6 +1,6 @@
-import ClearingModel
-import Settlement
-import Wire
+import SuanpanClearingModel
+import SuanpanSettlement
+import SuanpanWire
 
 /// No node can know why a closed window cannot be settled. Only the command that tries it does, and it leaves a note
 /// for `cluster status`. The note counts until that window is settled.

@@ -1,18 +1,18 @@
-import ClearingModel
-import Client
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 
 /// Outcomes that wait to be written.
 package struct OutcomeBatch: Sendable {
     /// The CSV of each window, in chunks.
-    private(set) var rows: [UInt32: [[UInt8]]] = [:]
-    private(set) var count = 0
+    package private(set) var rows: [UInt32: [[UInt8]]] = [:]
+    package private(set) var count = 0
     /// The earliest ledger time.
-    private(set) var oldest: WallTime?
+    package private(set) var oldest: WallTime?
     /// Where the feed goes on after them.
-    var cursor: FeedCursor
+    package var cursor: FeedCursor
     /// The feed has reported that outcomes may be missing, up to this window.
-    var expiredThrough: UInt32?
+    package var expiredThrough: UInt32?
 
     package init(cursor: FeedCursor) { self.cursor = cursor }
 

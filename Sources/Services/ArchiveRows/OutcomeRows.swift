@@ -1,9 +1,9 @@
-import ClearingModel
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanText
+import SuanpanWire
 
 /// Writes outcomes as CSV for `Columns.outcomes`. A plain payment needs no allocation.
-struct OutcomeRows {
+package struct OutcomeRows {
     static let sides = ["nobody", "debtor", "creditor"]
     /// No row has more bytes.
     private static let longest = 768

@@ -1,8 +1,8 @@
-import ClearingModel
-import HTTP
 import NIOCore
 import NIOPosix
-import TLS
+import SuanpanClearingModel
+import SuanpanHTTP
+import SuanpanTLS
 
 extension ByteBuffer {
     /// Each message follows its length in two bytes, big endian. So a malformed message leaves the next one readable.

@@ -1,6 +1,6 @@
-import ClearingModel
-import GatewayStore
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanSQL
 
 /// The SQLite file of a link. It is no cache: nobody else knows which reversals are open, and at which rates to refund.
 ///

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Authorises the debits of a card network, and keeps the issuer's books equal to the ledger. It is sans-IO.
 ///

@@ -1,12 +1,12 @@
-import ClearingModel
-import GatewayStore
-import HTTP
 import Logging
 import NIOCore
 import NIOPosix
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanHTTP
+import SuanpanSQL
+import SuanpanTLS
 import Synchronization
-import TLS
 
 /// Runs a `CardLink` between a cluster, an issuer and a file.
 ///

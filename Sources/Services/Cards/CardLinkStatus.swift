@@ -1,8 +1,8 @@
-import ClearingModel
-import HTTP
 import Logging
-import Meters
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanHTTP
+import SuanpanMeters
 
 /// What a link shows on its admin port.
 struct CardLinkStatus: Sendable {

@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// A message of ISO 8583:1987 in ASCII: its type, one or two bitmaps in hexadecimal digits, and its fields.
 ///

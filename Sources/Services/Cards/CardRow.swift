@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// What the link knows of a payment or a refund. Each message to the issuer is made from a row that is on disk.
 package struct CardRow: Hashable, Sendable {

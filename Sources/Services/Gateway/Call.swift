@@ -1,9 +1,9 @@
-import ClearingModel
-import GatewayModel
-import HTTP
 import NIOCore
 import NIOHTTP1
-import Text
+import SuanpanClearingModel
+import SuanpanGatewayModel
+import SuanpanHTTP
+import SuanpanText
 
 /// A request, and who sends it. A caller acts only for participants that both its certificate and the gateway's name.
 struct Call: Sendable {

@@ -1,10 +1,10 @@
-import ClearingModel
-import Client
-import FX
-import GatewayModel
-import GatewayStore
 import NIOPosix
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
+import SuanpanFX
+import SuanpanGatewayModel
+import SuanpanSQL
 import Synchronization
 
 /// Runs an `ExchangeBook` against the cluster.

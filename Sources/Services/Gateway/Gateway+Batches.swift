@@ -1,15 +1,15 @@
-import ClearingModel
-import GatewayModel
-import GatewayStore
-import HTTP
-import ISO20022
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanGatewayModel
+import SuanpanGatewayStore
+import SuanpanHTTP
+import SuanpanISO20022
+import SuanpanText
+import SuanpanWire
 import Synchronization
-import Text
-import Wire
 
 extension Gateway {
     /// So many rows are under way at once. Other callers get their turns between them.

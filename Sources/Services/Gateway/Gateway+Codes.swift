@@ -1,9 +1,9 @@
-import ClearingModel
-import Client
-import Codes
-import GatewayModel
-import HTTP
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
+import SuanpanCodes
+import SuanpanGatewayModel
+import SuanpanHTTP
 
 extension Gateway {
     /// A payment to a merchant: the payer has scanned its QR code, or it has scanned the payer's.

@@ -1,9 +1,9 @@
-import ClearingModel
-import GatewayModel
-import HTTP
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Wire
+import SuanpanGatewayModel
+import SuanpanHTTP
+import SuanpanText
+import SuanpanWire
 
 extension Gateway {
     private struct Profile: Encodable {

@@ -1,7 +1,7 @@
-import ClearingModel
-import GatewayModel
-import GatewayStore
-import HTTP
+import SuanpanClearingModel
+import SuanpanGatewayModel
+import SuanpanGatewayStore
+import SuanpanHTTP
 
 /// What a line of the feed means for one participant.
 package struct Event: Sendable, Encodable {

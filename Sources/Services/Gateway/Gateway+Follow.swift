@@ -1,7 +1,7 @@
-import ClearingModel
-import GatewayModel
-import GatewayStore
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanGatewayModel
+import SuanpanGatewayStore
 
 extension Gateway {
     /// Fills the inbox, responds to authorisation requests, runs the FX provider and deletes what is old, until the

@@ -1,9 +1,9 @@
-import ClearingModel
-import GatewayModel
-import GatewayStore
-import HTTP
 import NIOCore
-import TLS
+import SuanpanClearingModel
+import SuanpanDigests
+import SuanpanGatewayModel
+import SuanpanGatewayStore
+import SuanpanHTTP
 
 /// With these routes, a participant that speaks the client protocol exchanges messages with the gateway's members.
 extension Gateway {

@@ -1,7 +1,7 @@
-import ClearingModel
-import GatewayModel
-import HTTP
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanGatewayModel
+import SuanpanHTTP
 
 extension Gateway {
     /// `PUT /v1/payments/{id}`

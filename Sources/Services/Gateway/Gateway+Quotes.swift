@@ -1,9 +1,9 @@
-import ClearingModel
-import FX
-import GatewayModel
-import HTTP
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanFX
+import SuanpanGatewayModel
+import SuanpanHTTP
+import SuanpanText
 
 /// The routes of a foreign wallet: it scans a merchant's QR code, requests a quote, and pays its price.
 extension Gateway {

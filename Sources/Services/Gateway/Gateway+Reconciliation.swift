@@ -1,10 +1,10 @@
-import ClearingModel
-import GatewayModel
-import HTTP
 import NIOCore
-import Settlement
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanGatewayModel
+import SuanpanHTTP
+import SuanpanSettlement
+import SuanpanText
 
 extension Gateway {
     /// `POST /v1/statements/{participant}/{window}/reconciliation`

@@ -1,9 +1,9 @@
-import ClearingModel
-import Embedded
-import GatewayModel
-import HTTP
-import ISO20022
 import NIOHTTP1
+import SuanpanClearingModel
+import SuanpanEmbedded
+import SuanpanGatewayModel
+import SuanpanHTTP
+import SuanpanISO20022
 
 /// One operation of docs/reference/openapi.yaml.
 struct Route: Sendable {

@@ -1,13 +1,13 @@
-import ClearingModel
 import Dispatch
-import GatewayModel
-import GatewayStore
-import HTTP
 import NIOCore
-import Settlement
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Wire
+import SuanpanGatewayModel
+import SuanpanGatewayStore
+import SuanpanHTTP
+import SuanpanSettlement
+import SuanpanText
+import SuanpanWire
 
 /// A participant's payments in a closed window. Their sums equal the closed report, or after a loss those
 /// of several windows together.

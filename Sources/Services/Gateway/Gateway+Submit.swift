@@ -1,8 +1,8 @@
-import ClearingModel
-import Client
-import GatewayModel
-import GatewayStore
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
+import SuanpanGatewayModel
+import SuanpanGatewayStore
 
 extension Gateway {
     /// How long the cluster gets for its first reply, even if the caller does not want to wait.

@@ -1,12 +1,13 @@
-import ClearingModel
-import FX
-import GatewayModel
-import GatewayStore
-import ISO20022
 import Logging
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanDigests
+import SuanpanFX
+import SuanpanGatewayModel
+import SuanpanGatewayStore
+import SuanpanISO20022
+import SuanpanSQL
 import Synchronization
-import TLS
 
 /// A participant for which the gateway acts.
 package struct Member: Sendable {

@@ -1,6 +1,6 @@
-import ClearingModel
-import GatewayStore
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanGatewayStore
 import Synchronization
 
 /// Follows the cluster for the members of one certificate.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 extension Batch {
     /// The file with an id and an outcome in each row. It can be uploaded again, and reconciled.

@@ -1,6 +1,5 @@
-import ClearingModel
-import TLS
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 extension Batch {
     /// What is known of an id that may have been used.

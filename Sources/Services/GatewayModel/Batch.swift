@@ -1,6 +1,6 @@
-import ClearingModel
-import TLS
-import Text
+import SuanpanClearingModel
+import SuanpanDigests
+import SuanpanText
 
 /// A CSV file of payouts by one participant. Each row is a payment with its own id, and needs no authorisation.
 ///

@@ -1,7 +1,7 @@
-import ClearingModel
-import Codes
-import TLS
-import Text
+import SuanpanClearingModel
+import SuanpanCodes
+import SuanpanDigests
+import SuanpanText
 
 /// What a text of a message may be.
 package enum TextForm: Sendable, CustomStringConvertible {

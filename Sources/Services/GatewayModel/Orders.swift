@@ -1,5 +1,5 @@
-import ClearingModel
-import TLS
+import SuanpanClearingModel
+import SuanpanDigests
 
 /// The body of `PUT /v1/payments/{id}`.
 package struct PaymentOrder: Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import TLS
+import SuanpanClearingModel
+import SuanpanDigests
 
 /// The id of a payment as its sender writes it: `DEBTOR-INSTRUCTING-YYYYMMDD-REFERENCE`. It is the idempotency key.
 ///

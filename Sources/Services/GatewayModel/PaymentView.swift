@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// A payment and its outcome, as its parties see it. Whatever concerns money comes from the record.
 package struct PaymentView: Sendable {

@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// Why a request has failed, as problem details of RFC 9457. It never contains a name or an account number.
 ///

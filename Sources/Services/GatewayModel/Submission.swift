@@ -1,6 +1,6 @@
-import ClearingModel
-import TLS
-import Text
+import SuanpanClearingModel
+import SuanpanDigests
+import SuanpanText
 
 /// What the gateway makes of a request to pay: a message for its store, and a record for the cluster.
 package struct Submission: Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import TLS
+import SuanpanClearingModel
+import SuanpanDigests
 
 /// In the message of an exchange: what the payee gets. Neither leg has room for the merchant's number.
 package struct Destination: Hashable, Sendable, Encodable, RequestBody {

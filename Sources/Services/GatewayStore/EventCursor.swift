@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// How far a participant has read its events. It holds only facts of the cluster's log, so every gateway takes it.
 package struct EventCursor: Hashable, Sendable, CustomStringConvertible {

@@ -1,7 +1,8 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanSQL
+import SuanpanWire
 import Synchronization
-import Wire
 
 /// The events of a gateway's participants, in a SQLite file of this process alone.
 ///

@@ -1,6 +1,7 @@
-import ClearingModel
-import Client
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanSQL
+import SuanpanWire
 
 /// The open file of an inbox. After an error it is opened anew, because `progress` may be ahead of the file.
 final class InboxFile {

@@ -1,5 +1,6 @@
-import ClearingModel
 import Foundation
+import SuanpanClearingModel
+import SuanpanSQL
 
 /// One thread's connections to the messages: to a SQLite file for each business day, or to one PostgreSQL server.
 final class MessageDatabases {

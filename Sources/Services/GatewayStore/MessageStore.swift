@@ -1,7 +1,13 @@
-import ClearingModel
 import Foundation
+import SuanpanClearingModel
+import SuanpanDigests
+import SuanpanSQL
 import Synchronization
-import TLS
+
+/// A sender has stored as many bytes of messages as it may in a day.
+package struct ShareExceeded: Error {
+    package let bytes: Int
+}
 
 /// Names a message. Another message under the same id has another key, so no sender can replace a row.
 package struct MessageKey: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Glibc
-import Wire
+import SuanpanWire
 
 /// The memory from which a disk thread writes directly to the device, without the page cache. Such writes need whole
 /// blocks, and memory that starts at a multiple of the block size.

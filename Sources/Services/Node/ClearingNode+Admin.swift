@@ -1,10 +1,10 @@
-import ClearingModel
-import Engine
-import HTTP
-import Meters
 import NIOHTTP1
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanHTTP
+import SuanpanMeters
+import SuanpanText
+import SuanpanWire
 
 /// The pages of the admin port, and of the metrics address.
 extension ClearingNode {

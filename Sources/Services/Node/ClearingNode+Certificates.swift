@@ -1,10 +1,11 @@
-import ClearingModel
 import Dispatch
-import Engine
 import Glibc
 import NIOCore
-import TLS
-import Wire
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanService
+import SuanpanTLS
+import SuanpanWire
 
 /// After the certificate files were read again, ends connections that are not trusted any more.
 ///

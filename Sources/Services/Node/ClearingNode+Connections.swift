@@ -1,7 +1,7 @@
-import ClearingModel
-import Engine
 import NIOCore
-import TLS
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanTLS
 
 /// Passes bytes and events from the TLS connections to the engine.
 extension ClearingNode: NodeStage {

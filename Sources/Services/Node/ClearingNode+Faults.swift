@@ -1,8 +1,8 @@
-import ClearingModel
-import Engine
 import Foundation
 import NIOCore
-import Wire
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanWire
 
 /// Injected faults, and emulated latency between cities.
 ///

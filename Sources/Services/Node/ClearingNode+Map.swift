@@ -1,7 +1,7 @@
-import ClearingModel
-import Engine
 import NIOCore
-import TLS
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanTLS
 
 /// Follows the engine's map: nodes are added, dropped, or get other addresses.
 extension ClearingNode {

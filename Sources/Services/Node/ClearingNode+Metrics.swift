@@ -1,7 +1,8 @@
-import ClearingModel
-import Engine
 import Foundation
-import Meters
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanMeters
+import SuanpanService
 
 /// The page `/metrics`: what only the process knows, and then the metrics of its engine.
 extension ClearingNode {

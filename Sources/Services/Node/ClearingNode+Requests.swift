@@ -1,8 +1,8 @@
-import ClearingModel
-import Engine
 import Glibc
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanText
+import SuanpanWire
 
 /// Serves the requests of operators that concern the process, and not its engine. The engine has authorised them.
 extension ClearingNode {

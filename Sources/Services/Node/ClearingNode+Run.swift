@@ -1,12 +1,13 @@
-import CPlatform
-import ClearingModel
+import CSuanpanPlatform
 import Dispatch
 import Glibc
 import Logging
 import NIOCore
 import NIOPosix
-import TLS
-import Text
+import SuanpanClearingModel
+import SuanpanService
+import SuanpanTLS
+import SuanpanText
 
 /// Why a node cannot start, or why it stopped without a signal.
 package struct NodeFailure: Error, Sendable, CustomStringConvertible {

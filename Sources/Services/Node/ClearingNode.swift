@@ -1,10 +1,11 @@
-import ClearingModel
-import Engine
-import HTTP
-import Meters
 import NIOCore
-import TLS
-import Wire
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanHTTP
+import SuanpanMeters
+import SuanpanService
+import SuanpanTLS
+import SuanpanWire
 
 /// A node that has an incarnation and a map. Sockets and engine run on one event loop; disk operations run on other threads.
 ///

@@ -1,7 +1,7 @@
-import CPlatform
-import ClearingModel
+import CSuanpanPlatform
 import Dispatch
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
 
 /// Limits the memory that all clients together use for incomplete requests, for bytes that wait in the scheduler, and
 /// for unread replies.

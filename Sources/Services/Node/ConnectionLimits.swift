@@ -1,5 +1,5 @@
-import ClearingModel
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
 
 /// Limits the number of connections by kind, so that one kind never starves another:
 ///

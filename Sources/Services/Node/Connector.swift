@@ -1,7 +1,8 @@
-import ClearingModel
 import NIOCore
 import NIOPosix
-import TLS
+import SuanpanClearingModel
+import SuanpanService
+import SuanpanTLS
 
 /// Keeps one outgoing connection to another node. If the connection fails or ends, the connector tries again. It backs
 /// off exponentially. Use it only on the event loop.

@@ -1,5 +1,6 @@
-import CPlatform
+import CSuanpanPlatform
 import Glibc
+import SuanpanService
 
 package enum DataDirectoryError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Another process has locked the directory. `pid` is its process id, if the lock file contains one.

@@ -1,6 +1,6 @@
-import ClearingModel
 import NIOCore
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
 
 /// The outgoing connection to one other node. Both nodes dial while they have no link, because only one of them may
 /// know the other's address. If both succeed, the engines keep the same one of the two connections.

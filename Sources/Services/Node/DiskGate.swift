@@ -1,8 +1,10 @@
-import ClearingModel
 import Glibc
-import LogStore
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanService
+import SuanpanWire
 import Synchronization
-import Wire
 
 /// Injects the disk faults of `NodeFaults.Disk`. One gate serves all disk threads of a node.
 ///

@@ -1,7 +1,8 @@
-import CPlatform
+import CSuanpanPlatform
 import Glibc
-import LogStore
-import Wire
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanWire
 
 /// Performs the disk operations of one lane, on that lane's thread.
 struct DiskPerformer: ~Copyable {

@@ -1,5 +1,5 @@
-import Engine
-import Meters
+import SuanpanEngine
+import SuanpanMeters
 
 /// What the disk threads have done so far. The event loop adds up the numbers from the batches that it receives.
 package struct DiskStatistics: Sendable {

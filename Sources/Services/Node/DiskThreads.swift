@@ -1,6 +1,8 @@
-import CPlatform
-import ClearingModel
-import LogStore
+import CSuanpanPlatform
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanService
 
 package struct DiskTiming: Hashable, Sendable {
     package enum Work: Hashable, Sendable {

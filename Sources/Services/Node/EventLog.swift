@@ -1,5 +1,6 @@
-import Engine
 import Logging
+import SuanpanEngine
+import SuanpanService
 
 /// The node's log. Each event has a key and a fixed message, because the sink counts repeated events by their messages.
 /// Everything that varies is a field.

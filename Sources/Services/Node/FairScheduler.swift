@@ -1,9 +1,10 @@
-import ClearingModel
-import Engine
 import NIOCore
 import NIOPosix
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanService
+import SuanpanTLS
 import Synchronization
-import TLS
 
 /// Shares the time of the event loop between clients, so that none can delay the other nodes or other clients.
 ///

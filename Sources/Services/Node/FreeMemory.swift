@@ -1,6 +1,7 @@
-import CPlatform
+import CSuanpanPlatform
 import Dispatch
 import Foundation
+import SuanpanService
 import Synchronization
 
 /// The memory that the process can still get. Another thread measures it, because the kernel may take long.

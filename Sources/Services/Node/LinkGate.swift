@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Sits between the engine and one connection. Holds, delays or breaks what passes: for injected faults, and for
 /// emulated latency between cities.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The IP addresses of the nodes. With them, a node recognises a caller that is not authenticated yet.
 package struct NodeAddresses: Sendable {

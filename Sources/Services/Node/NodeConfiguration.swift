@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What `node.yaml` says. The node's certificate names its cluster, and its disk has its incarnation and the map.
 package struct NodeConfiguration: Sendable {

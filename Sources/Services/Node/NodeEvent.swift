@@ -1,4 +1,5 @@
 import Logging
+import SuanpanService
 
 /// The log events of the process around the engine. The raw value is the key in the log. See also `EngineEvent`.
 package enum NodeEvent: String, CaseIterable, Sendable {
@@ -39,7 +40,7 @@ package enum NodeEvent: String, CaseIterable, Sendable {
         case .revocationsNotSaved: (.error, "revocation list not saved")
         case .faultsChanged: (.warning, "injected faults changed")
         case .faultsUnreadable: (.error, "cannot read faults.json; the node starts without faults")
-        case .logLinesDropped: (.warning, "log lines dropped")
+        case .logLinesDropped: (LogSink.linesDropped.level, LogSink.linesDropped.message)
         }
     }
 }

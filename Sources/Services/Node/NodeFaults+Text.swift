@@ -1,4 +1,4 @@
-import Wire
+import SuanpanWire
 
 extension NodeFaults {
     /// A text for each fault, for the node's log.

@@ -1,8 +1,9 @@
-import ClearingModel
-import HTTP
 import NIOCore
-import TLS
-import Wire
+import SuanpanClearingModel
+import SuanpanHTTP
+import SuanpanService
+import SuanpanTLS
+import SuanpanWire
 
 /// What a process runs: first a `StartingNode`, then a `ClearingNode`. Each has its own connections.
 protocol NodeStage: SecureConnectionDelegate {

@@ -1,6 +1,8 @@
-import CPlatform
+import CSuanpanPlatform
 import Glibc
-import LogStore
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanService
 
 /// The open files of one disk thread. If there are too many, the file that was not used for the longest time is closed.
 struct OpenFiles: ~Copyable {

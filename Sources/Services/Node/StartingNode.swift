@@ -1,8 +1,8 @@
-import ClearingModel
-import Engine
-import HTTP
 import NIOCore
-import TLS
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanHTTP
+import SuanpanTLS
 
 /// Runs the `Newcomer` at every start, until the node has an incarnation and a map. With data on its disk, that takes
 /// a moment. On an empty disk, the node waits for `cluster init` or for the directory's leader.

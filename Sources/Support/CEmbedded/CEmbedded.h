@@ -1,5 +1,8 @@
 #pragma once
 
+// This module only declares the table. The target CEmbeddedFiles defines it, and only programs depend on that target.
+// So a change of an embedded file relinks the program, and compiles no library.
+
 /// A text file that is a part of the program. Both strings are UTF-8, and end with 0.
 typedef struct {
     const char *_Nonnull path;

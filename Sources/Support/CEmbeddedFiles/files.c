@@ -1,4 +1,4 @@
-#include "CEmbedded.h"
+#include "../CEmbedded/CEmbedded.h"
 
 // SwiftPM compiles C as C17. The compiler knows #embed there too, but warns.
 #pragma clang diagnostic ignored "-Wc23-extensions"

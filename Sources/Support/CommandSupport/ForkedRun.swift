@@ -1,4 +1,4 @@
-import CPlatform
+import CSuanpanPlatform
 import Glibc
 
 /// Runs some work in a child process. If the work crashes or never ends, the parent process can continue.

@@ -1,6 +1,6 @@
 import Glibc
+import SuanpanText
 import Synchronization
-import Text
 
 /// Writes results to standard output, and all other messages to standard error. On a terminal, lines wrap between
 /// words.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// What `cluster create` reports about a topology before it is used.
 extension ClusterTopology {

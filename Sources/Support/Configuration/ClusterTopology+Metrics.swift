@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Where Prometheus finds the metrics of a node, and the labels that it gives them. This is the form of
 /// `static_configs` and of files for `file_sd_configs`.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// The content of `gateway.yaml`, which all gateways of a cluster share.
 package struct GatewayFile: Hashable, Sendable {

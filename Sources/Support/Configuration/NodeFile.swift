@@ -1,6 +1,6 @@
-import ClearingModel
 import Glibc
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// The content of `node.yaml`, which has the settings of one node. Relative paths start at the directory of this file.
 package struct NodeFile: Hashable, Sendable {

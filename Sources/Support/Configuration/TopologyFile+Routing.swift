@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// Reads the placement of replicas and participants, which `cluster create` usually writes. Writes topology files.
 extension TopologyFile {

@@ -1,7 +1,7 @@
-import ClearingModel
 import FoundationEssentials
 import Glibc
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// Reads and writes topology files, which are YAML.
 package enum TopologyFile {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The content of a topology file that may be incomplete. `complete` adds what is missing: cluster id, addresses,
 /// ports, placements, pins and slots.

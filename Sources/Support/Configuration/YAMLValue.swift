@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 import Yams
 
 /// One value of a YAML file. The value knows its line and column, for error messages.

@@ -1,5 +1,5 @@
-import COpenSSL
-import ClearingModel
+import CSuanpanOpenSSL
+import SuanpanClearingModel
 
 /// A SHA-256 digest. As text it has 64 small hexadecimal digits.
 package struct Digest: Hashable, Sendable, CustomStringConvertible {

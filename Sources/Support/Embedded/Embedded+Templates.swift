@@ -1,5 +1,5 @@
 import Mustache
-import Text
+import SuanpanText
 
 extension Embedded {
     /// Escapes a value for a place between double quotes. That is the same in JSON and in YAML.

@@ -1,7 +1,7 @@
-import CEmbedded
+import CSuanpanEmbedded
 
 /// The text files that are compiled into the program, so that it stays a single file: the console's page, and the
-/// folders in `cluster/`. `CEmbedded/files.c` lists them.
+/// folders in `cluster/`. `CEmbeddedFiles/files.c` lists them.
 package enum Embedded {
     /// The text of each file by its path, such as `scenarios/disk-full.yaml` or `console/console.js`.
     package static let files: [String: String] = {
@@ -12,7 +12,7 @@ package enum Embedded {
 
     /// The text of a file that the program itself names. For a path from the user, look in `files`.
     package static func text(_ path: String) -> String {
-        guard let text = files[path] else { preconditionFailure("\(path) is missing in CEmbedded/files.c") }
+        guard let text = files[path] else { preconditionFailure("\(path) is missing in CEmbeddedFiles/files.c") }
         return text
     }
 

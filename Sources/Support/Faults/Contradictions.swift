@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension Scenario.Step {
     /// Whether both steps are planned for the same time, although a cluster cannot have both faults at once. Steps that

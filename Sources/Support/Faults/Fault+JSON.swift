@@ -1,5 +1,5 @@
-import Configuration
-import Text
+import SuanpanConfiguration
+import SuanpanText
 
 extension Fault {
     private static let example = #"{"kill": "3"}"#

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension Fault {
     /// The same fault with the numbers of its nodes, so that it hits the same nodes when it is repeated.

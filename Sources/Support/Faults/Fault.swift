@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// One fault, as a scenario, a command or a button injects it. The catalogue is in docs/operating/chaos.md.
 ///

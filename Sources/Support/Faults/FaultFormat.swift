@@ -1,6 +1,6 @@
-import ClearingModel
-import Configuration
-import Text
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanText
 import Yams
 
 /// Reads and writes the faults of a scenario: what stands behind `kill:`, `partition:` and the others.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension Scenario {
     /// The blast radius of a drawn schedule: how much may fail at one time.

@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 import Yams
 
 extension Scenario {

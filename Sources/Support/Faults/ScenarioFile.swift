@@ -1,6 +1,6 @@
-import ClearingModel
-import Configuration
-import Text
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanText
 
 /// Reads scenarios, which are YAML. docs/operating/chaos.md describes the format by example.
 package enum ScenarioFile {

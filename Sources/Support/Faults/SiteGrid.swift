@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The cities of a new local cluster, and the data centres in each city. `3x2` = three cities with two
 /// data centres each.

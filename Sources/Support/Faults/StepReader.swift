@@ -1,5 +1,5 @@
-import Configuration
-import Text
+import SuanpanConfiguration
+import SuanpanText
 
 /// Reads the steps of a scenario, such as `{at: 5s, kill: 3, for: 2s}`, and checks that they fit together.
 struct StepReader {

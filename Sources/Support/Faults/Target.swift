@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The nodes that a command or a fault means. The cluster decides which nodes these are at the moment
 /// (`LocalCluster`, `Target.nodes`).

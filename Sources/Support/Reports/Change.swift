@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// What became of a figure from one run to the next.
 package struct Change: Sendable {

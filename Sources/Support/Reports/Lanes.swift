@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// A row with the state that one thing had at each time: for example, which node led a shard.
 package struct Lane {

@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// A piece of HTML or SVG. The literal is markup. Whatever is put into it is text, and is escaped:
 ///

@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// Numbers as people read them: rounded, and with their unit.
 package enum Readable {

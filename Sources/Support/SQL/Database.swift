@@ -2,17 +2,12 @@
 package struct StoreError: Error, Sendable, CustomStringConvertible {
     package let description: String
     /// Whether the file is damaged, so that another try cannot help.
-    var isDamage = false
+    package var isDamage = false
 
     package init(_ description: String, isDamage: Bool = false) {
         self.description = description
         self.isDamage = isDamage
     }
-}
-
-/// A sender has stored as many bytes of messages as it may in a day.
-package struct ShareExceeded: Error {
-    package let bytes: Int
 }
 
 /// A parameter or a column of a statement.

@@ -1,8 +1,8 @@
-import CLibPQ
+import CSuanpanLibPQ
 import Foundation
 
 /// A connection to PostgreSQL, through libpq. All columns that it reads are `BYTEA`.
-final class PostgreSQL: Database {
+package final class PostgreSQL: Database {
     /// The server ends a statement after 3 s. If the server is silent, the client gives up after this time.
     private static let timeout = Duration.seconds(4)
 
@@ -10,7 +10,7 @@ final class PostgreSQL: Database {
     private var hasFailed = false
 
     /// Throws if libpq cannot read the URL. libpq's own error would quote it, with the password.
-    static func check(url: String) throws {
+    package static func check(url: String) throws {
         let advice = StoreError("the store's URL is not valid: percent-encode the special characters of its password")
         guard let options = PQconninfoParse(url, nil) else { throw advice }
         defer { PQconninfoFree(options) }
@@ -24,7 +24,7 @@ final class PostgreSQL: Database {
     }
 
     /// - Parameter setUp: idempotent statements.
-    init(url: String, setUp: [String]) throws {
+    package init(url: String, setUp: [String]) throws {
         // The URL overrides what stands before it. A standby is refused, because it may lack the newest rows.
         let options = [
             ("connect_timeout", "3"), ("application_name", "suanpan gateway"), ("keepalives_idle", "15"),
@@ -50,9 +50,9 @@ final class PostgreSQL: Database {
     deinit { PQfinish(handle) }
 
     /// A server that has stopped has sent a last error, and then closed the socket. So it takes two reads to notice.
-    var isUsable: Bool { !hasFailed && PQconsumeInput(handle) == 1 && PQconsumeInput(handle) == 1 }
+    package var isUsable: Bool { !hasFailed && PQconsumeInput(handle) == 1 && PQconsumeInput(handle) == 1 }
 
-    func run(_ statement: String, _ parameters: [Value]) throws -> [[Value]] {
+    package func run(_ statement: String, _ parameters: [Value]) throws -> [[Value]] {
         guard !hasFailed else { throw connectionError() }
         try send(statement, parameters)
         let end = ContinuousClock.now + Self.timeout

@@ -1,4 +1,4 @@
-import CSQLite
+import CSuanpanSQLite
 import Foundation
 
 /// A connection to one SQLite file with a write-ahead log.
@@ -86,25 +86,25 @@ package final class SQLite: Database {
 
     // MARK: - Files
 
-    static func makeFolder(_ path: String) throws {
+    package static func makeFolder(_ path: String) throws {
         try? FileManager.default.createDirectory(
             atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
         guard access(path + "/", X_OK) == 0 else { throw StoreError("cannot make the folder \(path)") }
     }
 
     /// Throws if it cannot tell.
-    static func exists(_ path: String) throws -> Bool {
+    package static func exists(_ path: String) throws -> Bool {
         if access(path, F_OK) == 0 { return true }
         guard errno == ENOENT else { throw systemError(path) }
         return false
     }
 
     /// Deletes a database with its log.
-    static func delete(_ path: String) throws {
+    package static func delete(_ path: String) throws {
         for suffix in suffixes where unlink(path + suffix) != 0 && errno != ENOENT { throw systemError(path) }
     }
 
-    static func move(_ path: String, to other: String) throws {
+    package static func move(_ path: String, to other: String) throws {
         try delete(other)
         for suffix in suffixes where rename(path + suffix, other + suffix) != 0 && errno != ENOENT {
             throw systemError(path)

@@ -20,10 +20,10 @@ package final class Worker<State: AnyObject>: @unchecked Sendable {
 
     package init(_ state: State) { self.state = state }
 
-    var failures: Int { failed.load(ordering: .relaxed) }
+    package var failures: Int { failed.load(ordering: .relaxed) }
 
     /// Queues work for which nobody waits.
-    func start(_ work: @escaping @Sendable (State) -> Void) { queue.async { work(self.state) } }
+    package func start(_ work: @escaping @Sendable (State) -> Void) { queue.async { work(self.state) } }
 
     /// Cancelling the task does not end the call.
     package func run<Reply: Sendable>(_ work: @escaping @Sendable (State) throws -> Reply) async throws -> Reply {

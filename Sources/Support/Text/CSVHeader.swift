@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The columns of a CSV file. Case, spaces and punctuation in a name do not matter: `Member ID` is `memberId`.
 package struct CSVHeader: Sendable {

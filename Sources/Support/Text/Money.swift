@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// An amount with its currency, as people read and type it: `CNY 9,920,195.88`.
 ///

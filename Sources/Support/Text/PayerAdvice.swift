@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // Failure guidance: somebody at a till, or on the phone with a customer, has a rejected payment and needs the next
 // step.

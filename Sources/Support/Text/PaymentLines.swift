@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Lines about decided payments in one buffer, for people or as JSON.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension WallTime {
     /// `YYYY-MM-DD`, in UTC.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 extension AuditReport {
     /// The report for people: a table of shards, the sums, everything that was found, and the verdict.

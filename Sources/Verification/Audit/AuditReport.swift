@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// The result of an audit.
 package enum AuditVerdict: String, Codable, Sendable {

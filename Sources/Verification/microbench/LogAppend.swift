@@ -1,7 +1,7 @@
-import ClearingModel
-import LogStore
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
 
 extension Microbenchmark {
     /// Stages, writes and syncs entries of 64 payments, with a disk that does nothing.

@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
 import NIOCore
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanWire
 
 /// One benchmark. It prepares its data and returns the work to measure.
 struct Microbenchmark: Sendable {

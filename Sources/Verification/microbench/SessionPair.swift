@@ -1,6 +1,6 @@
-import ClearingModel
 import NIOCore
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
 
 /// Two TLS sessions that are connected in memory, after their handshake.
 final class SessionPair {

@@ -1,4 +1,4 @@
-import CPlatform
+import CSuanpanPlatform
 import Glibc
 
 /// Measures the work for one payment in each part of the path of a payment.

@@ -1,8 +1,8 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import Configuration
-import Simulation
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanConfiguration
+import SuanpanSimulation
 
 /// Simulates one cluster from a seed, or many clusters from many seeds.
 struct SimCommand: ParsableCommand {

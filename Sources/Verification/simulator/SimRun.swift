@@ -1,8 +1,8 @@
-import CPlatform
-import CommandSupport
+import CSuanpanPlatform
 import Glibc
-import Simulation
-import Text
+import SuanpanCommandSupport
+import SuanpanSimulation
+import SuanpanText
 
 /// Runs simulated clusters (worlds) one after the other in a child process, and reads their results.
 ///

@@ -1,7 +1,7 @@
-import ClearingModel
-import Configuration
-import Faults
-import Simulation
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanFaults
+import SuanpanSimulation
 
 /// Translates the faults of a scenario.
 extension SimScenario {

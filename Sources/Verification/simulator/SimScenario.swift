@@ -1,8 +1,8 @@
-import Configuration
-import Faults
 import FoundationEssentials
 import Glibc
-import Simulation
+import SuanpanConfiguration
+import SuanpanFaults
+import SuanpanSimulation
 
 /// A scenario for real processes, as a simulated world.
 struct SimScenario {

@@ -1,5 +1,5 @@
-import CommandSupport
-import Simulation
+import SuanpanCommandSupport
+import SuanpanSimulation
 
 /// Finds a smaller set of faults that still causes the same violation. It leaves out some faults, runs the seed again,
 /// and repeats this (delta debugging: Zeller and Hildebrandt, TSE 2002).

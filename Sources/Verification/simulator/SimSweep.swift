@@ -1,8 +1,8 @@
-import CommandSupport
 import Glibc
-import Simulation
+import SuanpanCommandSupport
+import SuanpanSimulation
+import SuanpanText
 import Synchronization
-import Text
 
 /// Simulates many seeds, several at a time, in child processes. Continues after a violation unless the user has chosen
 /// otherwise. Reports everything at the end.

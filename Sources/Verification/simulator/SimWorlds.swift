@@ -1,5 +1,5 @@
-import Simulation
-import Text
+import SuanpanSimulation
+import SuanpanText
 
 /// The worlds that the user asks for. Their faults come from a scenario, or are drawn from the seeds.
 struct SimWorlds {

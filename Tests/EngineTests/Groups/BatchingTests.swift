@@ -1,6 +1,7 @@
-import ClearingModel
-import Engine
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanTestKit
 import Testing
 
 /// Payments to the shards that one node leads. No time passes unless a test says so.

@@ -1,6 +1,7 @@
-import ClearingModel
-import LogStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanFileFormats
+import SuanpanTestKit
 import Testing
 
 @Suite("A checkpoint that turns out damaged while the node runs")

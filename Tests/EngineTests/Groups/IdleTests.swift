@@ -1,5 +1,6 @@
-import ClearingModel
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanTestKit
 import Testing
 
 @Suite("Idle shards")

@@ -1,8 +1,9 @@
-import ClearingModel
-import LogStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanFileFormats
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("A shard that has numbered all the records it can")
 struct OrdinalLimitTests {

@@ -1,6 +1,8 @@
-import ClearingModel
-import LogStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanTestKit
 import Testing
 
 @Suite("A disk that refuses to read what is committed")

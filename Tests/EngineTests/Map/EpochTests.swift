@@ -1,9 +1,11 @@
-import ClearingModel
-import Engine
-import Growth
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanGrowth
+import SuanpanLogTestKit
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("A recovery after a loss")
 struct EpochTests {

@@ -1,9 +1,9 @@
-import ClearingModel
-import Engine
-import LogStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanLogStore
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("The cluster map")
 struct MapTests {

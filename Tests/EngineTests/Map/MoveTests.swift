@@ -1,9 +1,10 @@
-import ClearingModel
-import Engine
-import Growth
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanGrowth
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Replicas that move")
 struct MoveTests {

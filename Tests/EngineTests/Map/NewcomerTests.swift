@@ -1,10 +1,10 @@
-import ClearingModel
-import Engine
-import Growth
-import LogStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanFileFormats
+import SuanpanGrowth
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("A node on an empty disk")
 struct NewcomerTests {

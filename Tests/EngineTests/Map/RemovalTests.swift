@@ -1,9 +1,10 @@
-import ClearingModel
-import Engine
-import LogStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanLogStore
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("A removed replica")
 struct RemovalTests {

@@ -1,10 +1,11 @@
-import ClearingModel
-import Engine
-import Growth
-import LogStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanGrowth
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 // Nodes 1, 4, 7, … share a city. So the replicas of node 1 go to node 4.
 extension Scenario {

@@ -1,10 +1,11 @@
-import ClearingModel
-import Engine
-import LogStore
-import Raft
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Damage on one disk")
 struct RepairTests {

@@ -1,8 +1,9 @@
-import ClearingModel
-import Engine
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Catching up under load")
 struct CatchUpSpeedTests {

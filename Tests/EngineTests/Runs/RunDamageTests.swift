@@ -1,10 +1,10 @@
-import ClearingModel
-import Engine
-import Ledger
-import LogStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanFileFormats
+import SuanpanLogTestKit
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Runs that are damaged, or cannot be written")
 struct RunDamageTests {

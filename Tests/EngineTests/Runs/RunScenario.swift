@@ -1,10 +1,11 @@
-import ClearingModel
-import Engine
-import Ledger
-import LogStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanFileFormats
+import SuanpanLogTestKit
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// One shard whose runs have 16, 32 and 64 ordinals. Participant 0 pays, and participant 5 fills the memtables.
 final class RunScenario {

@@ -1,9 +1,9 @@
-import ClearingModel
-import Engine
-import LogStore
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanFileFormats
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Payments that are only in runs")
 struct RunTests {

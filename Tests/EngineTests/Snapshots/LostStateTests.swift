@@ -1,5 +1,6 @@
-import ClearingModel
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanTestKit
 import Testing
 
 @Suite("A replica whose checkpoints are all damaged, behind a log that has lost its beginning")

@@ -1,5 +1,6 @@
-import ClearingModel
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanTestKit
 import Testing
 
 /// The first payment of a quiet shard belongs to a day that nobody keeps any more. Since then, the payments of another

@@ -1,6 +1,6 @@
-import ClearingModel
-import TestKit
-import Wire
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanWire
 
 /// A connection with a subscription, and everything that it has heard.
 final class Listener {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Experiments
-import Faults
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanLocalCluster
 import Testing
 
 @Suite("The benchmark's cases")

@@ -1,8 +1,8 @@
-import Audit
-import Experiments
-import TestKit
+import SuanpanAudit
+import SuanpanExperiments
+import SuanpanTestKit
+import SuanpanWorkload
 import Testing
-import Workload
 
 @Suite("The benchmark's figures")
 struct ResultTests {

@@ -1,5 +1,5 @@
-import Experiments
 import Foundation
+import SuanpanExperiments
 import Testing
 
 struct ForecastTests {

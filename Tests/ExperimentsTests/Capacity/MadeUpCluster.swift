@@ -1,5 +1,5 @@
-import ClearingModel
-import Experiments
+import SuanpanClearingModel
+import SuanpanExperiments
 
 /// A cluster that responds to a load by a formula.
 struct MadeUpCluster {

@@ -1,5 +1,5 @@
-import Experiments
-import TestKit
+import SuanpanExperiments
+import SuanpanTestKit
 import Testing
 
 struct PlanPageTests {

@@ -1,4 +1,4 @@
-import Experiments
+import SuanpanExperiments
 
 /// A run on six nodes in three cities, with figures that are easy to calculate with.
 enum PlanSample {

@@ -1,8 +1,8 @@
-import ClearingModel
-import Experiments
 import Foundation
+import SuanpanClearingModel
+import SuanpanExperiments
+import SuanpanText
 import Testing
-import Text
 
 /// Builds the advised clusters as `cluster create` does, and adds up what each machine gets. It shares no code with
 /// the forecast.

@@ -1,4 +1,4 @@
-import Experiments
+import SuanpanExperiments
 import Testing
 
 @Suite("The search for the highest rate")

@@ -1,7 +1,7 @@
-import Experiments
-import Faults
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanWorkload
 import Testing
-import Workload
 
 struct TrialTests {
     /// The verdict on a trial that just meets the SLO, after a change, and its reason.

@@ -1,10 +1,11 @@
-import Audit
-import ClearingModel
-import Experiments
-import Faults
-import Settlement
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanSettlement
+import SuanpanWire
+import SuanpanWorkload
 import Testing
-import Wire
 
 @Suite("The verdict on the main path")
 struct BookTests {

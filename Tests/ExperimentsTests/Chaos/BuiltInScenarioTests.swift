@@ -1,7 +1,7 @@
-import Experiments
-import Faults
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanWorkload
 import Testing
-import Workload
 
 struct BuiltInScenarioTests {
     @Test func theFilesAreInTheProgram() {

@@ -1,8 +1,8 @@
-import Experiments
 import Foundation
-import TestKit
+import SuanpanExperiments
+import SuanpanTestKit
+import SuanpanText
 import Testing
-import Text
 
 struct ComparisonPageTests {
     private func page(_ first: RunRecord, _ second: RunRecord) -> String {

@@ -1,5 +1,5 @@
-import Experiments
-import Faults
+import SuanpanExperiments
+import SuanpanFaults
 import Testing
 
 /// The definitions of docs/operating/chaos.md, with figures at their edges.

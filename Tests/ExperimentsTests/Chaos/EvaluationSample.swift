@@ -1,7 +1,7 @@
-import Audit
-import Experiments
-import Faults
-import Workload
+import SuanpanAudit
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanWorkload
 
 /// Runs to evaluate. In each tenth of a second 2,000 payments are due, and all are quick. Tests change the rest.
 enum EvaluationSample {

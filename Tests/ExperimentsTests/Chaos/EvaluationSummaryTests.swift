@@ -1,5 +1,5 @@
-import Experiments
-import Faults
+import SuanpanExperiments
+import SuanpanFaults
 import Testing
 
 @Suite("The summary of many runs")

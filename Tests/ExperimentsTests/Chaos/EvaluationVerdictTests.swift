@@ -1,6 +1,6 @@
-import Audit
-import Experiments
-import Faults
+import SuanpanAudit
+import SuanpanExperiments
+import SuanpanFaults
 import Testing
 
 @Suite("The verdict on a run")
@@ -30,7 +30,7 @@ struct EvaluationVerdictTests {
     }
 
     @Test func queriesTakeThePlaceOfTheAuditElsewhere() {
-        func queried(_ change: (inout Experiments.Confirmation) -> Void) -> Evaluation {
+        func queried(_ change: (inout SuanpanExperiments.Confirmation) -> Void) -> Evaluation {
             var confirmation = Confirmation()
             change(&confirmation)
             return evaluated { ($0.audit, $0.confirmation, $0.load.accepted) = (nil, confirmation, 10) }

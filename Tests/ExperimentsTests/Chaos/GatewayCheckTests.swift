@@ -1,8 +1,8 @@
-import ClearingModel
-import Experiments
-import Faults
+import SuanpanClearingModel
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanText
 import Testing
-import Text
 
 /// Each way in which a gateway could lose or double money must fail the run.
 struct GatewayCheckTests {

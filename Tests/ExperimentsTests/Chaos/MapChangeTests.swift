@@ -1,5 +1,5 @@
-import Experiments
-import Faults
+import SuanpanExperiments
+import SuanpanFaults
 import Testing
 
 /// What a run makes of the steps that add, decommission and rebalance nodes.

@@ -1,5 +1,5 @@
-import Reports
-import TestKit
+import SuanpanReports
+import SuanpanTestKit
 import Testing
 
 struct ReportTextTests {

@@ -1,6 +1,6 @@
-import Experiments
 import Foundation
-import TestKit
+import SuanpanExperiments
+import SuanpanTestKit
 import Testing
 
 struct ReportPageTests {

@@ -1,7 +1,7 @@
-import Audit
-import Experiments
-import Faults
-import Workload
+import SuanpanAudit
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanWorkload
 
 /// The record of a run that never happened. Its numbers look like those of a real one.
 struct ReportSample {

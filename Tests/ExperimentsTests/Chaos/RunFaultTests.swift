@@ -1,5 +1,5 @@
-import Experiments
-import Faults
+import SuanpanExperiments
+import SuanpanFaults
 import Testing
 
 /// Which nodes and shards a fault means, and what a run notes about them.

@@ -1,5 +1,5 @@
-import Experiments
-import Faults
+import SuanpanExperiments
+import SuanpanFaults
 import Testing
 
 /// When the steps of a scenario begin and end.

@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
 import Testing
 
 /// docs/reference/entries.md: the rules of "Records" for authorisations, and which records end a reservation.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Payments that wait for authorisation, and their authorisers.
 extension ModelLedger {

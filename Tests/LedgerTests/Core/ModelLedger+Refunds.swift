@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Refunds, one by one. None is ever forgotten.
 extension ModelLedger {

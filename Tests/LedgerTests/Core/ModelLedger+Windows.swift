@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanWire
 
 /// Windows that close, and money at the settlement agent.
 extension ModelLedger {

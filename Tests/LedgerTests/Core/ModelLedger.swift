@@ -1,5 +1,5 @@
-import ClearingModel
-import Ledger
+import SuanpanClearingModel
+import SuanpanLedger
 
 /// The ledger once more, slow and plain: dictionaries, one rule after the other, no index, no dense tables. It keeps
 /// every single payment, and adds them up again whenever it needs a sum.

@@ -1,5 +1,5 @@
-import ClearingModel
-import TestKit
+import SuanpanClearingModel
+import SuanpanTestKit
 
 /// The table: a record for each outcome.
 extension OutcomeTableTests {

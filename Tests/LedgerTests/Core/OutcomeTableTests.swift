@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
 import Testing
 
 /// One record for each outcome, on a ledger that is made for it, and the ISO 20022 reason that goes with it.

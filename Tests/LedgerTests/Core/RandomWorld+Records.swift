@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
-import TestKit
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 
 /// What a random world is made of.
 extension RandomWorld {

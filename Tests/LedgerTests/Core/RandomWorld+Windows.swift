@@ -1,6 +1,7 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 import Testing
 
 /// Another shard, as far as this one sees it: a stream of credit batches.

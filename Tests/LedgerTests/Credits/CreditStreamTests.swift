@@ -1,8 +1,8 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// Two shards and a network that loses, repeats, delays and reorders batches and confirmations.
 struct TwoShards {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
 import Testing
 
 /// Some shards that pay each other over a network that loses, repeats and reorders. Now and then a shard goes back to

@@ -1,8 +1,8 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("Merchants in the directory")
 struct MerchantTests {

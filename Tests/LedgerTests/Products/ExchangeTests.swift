@@ -1,5 +1,5 @@
-import ClearingModel
-import TestKit
+import SuanpanClearingModel
+import SuanpanTestKit
 import Testing
 
 /// An FX provider has a participant for each currency. It authorises both legs.

@@ -1,8 +1,8 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// A purchase that fails at bank 1, and goes on at another bank.
 @Suite("Notes about failed payments")

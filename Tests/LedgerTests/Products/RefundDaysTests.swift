@@ -1,8 +1,8 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// Bank 2 has paid 1,000 to bank 1 three times a day. Bank 1 gives it back in parts, for as long as it may.
 private struct RefundWorld {

@@ -1,8 +1,8 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// Bank 2 has paid 100 to bank 1 in another shard, and bank 1 gives it back.
 @Suite("Refunds")

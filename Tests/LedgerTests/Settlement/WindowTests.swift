@@ -1,8 +1,8 @@
-import ClearingModel
-import Ledger
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// docs/reference/entries.md, "Closing and settling windows".
 @Suite("Windows of a shard")

@@ -1,10 +1,10 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanRaft
+import SuanpanWire
 import Testing
-import Wire
 
 /// Checkpoint files: durable or not there at all, which of them stay, and what the log makes of them.
 @Suite struct CheckpointTests {

@@ -1,10 +1,10 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanRaft
+import SuanpanWire
 import Testing
-import Wire
 
 /// Segments that are full: read by their table, which may be damaged too.
 @Suite struct SealedSegmentTests {

@@ -1,9 +1,9 @@
-import ClearingModel
-import LogStore
-import Raft
-import TestKit
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanRaft
+import SuanpanWire
 import Testing
-import Wire
 
 /// Damage to the active segment: what was durable once is a hole, what never was is truncated.
 @Suite struct CorruptionTests {

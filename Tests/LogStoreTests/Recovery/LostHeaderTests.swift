@@ -1,10 +1,10 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanRaft
+import SuanpanWire
 import Testing
-import Wire
 
 /// Record headers that are lost where what stands around them can be read.
 @Suite struct LostHeaderTests {

@@ -1,7 +1,7 @@
-import ClearingModel
-import LogStore
-import Raft
-import TestKit
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanRaft
 import Testing
 
 /// One thing that was appended.

@@ -1,7 +1,8 @@
-import ClearingModel
-import LogStore
-import Raft
-import TestKit
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanRaft
 import Testing
 
 /// Damage of every kind anywhere: what is not fenced is right, and what is read is what was written.

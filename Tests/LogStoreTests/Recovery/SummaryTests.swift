@@ -1,10 +1,10 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanRaft
+import SuanpanWire
 import Testing
-import Wire
 
 /// A start reads the summaries of old segments, and a look-up reads a few rows of their tables.
 @Suite struct SummaryTests {

@@ -1,10 +1,10 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanRaft
+import SuanpanWire
 import Testing
-import Wire
 
 /// Repairs of entries below the log's start: a snapshot led past them.
 @Suite struct BackfillTests {

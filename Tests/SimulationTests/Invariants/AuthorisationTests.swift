@@ -1,8 +1,8 @@
-import ClearingModel
-import Simulation
-import TestKit
+import SuanpanClearingModel
+import SuanpanSimulation
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("The checker, given payments that a bank authorises")
 struct AuthorisationTests {

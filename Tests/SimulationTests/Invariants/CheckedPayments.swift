@@ -1,8 +1,10 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Simulation
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanSimulation
+import SuanpanTestKit
 
 extension MemoryDisk: DiskView {
     package var isHarmed: Bool { false }

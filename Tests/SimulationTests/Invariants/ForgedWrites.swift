@@ -1,10 +1,10 @@
-import ClearingModel
-import Engine
-import Ledger
-import LogStore
-import Raft
-import Simulation
-import Wire
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanFileFormats
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanSimulation
+import SuanpanWire
 
 /// A record of a write batch that no engine wrote: docs/reference/log.md names the fields.
 struct ForgedRecord {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
-import Simulation
-import TestKit
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanSimulation
+import SuanpanTestKit
 import Testing
 
 /// Whatever a correct cluster goes through, the checker stays silent, and has looked at everything.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Simulation
+import SuanpanClearingModel
+import SuanpanSimulation
 import Testing
 
 @Suite("The checker, given a wrong map")

@@ -1,6 +1,6 @@
-import ClearingModel
-import Simulation
-import TestKit
+import SuanpanClearingModel
+import SuanpanSimulation
+import SuanpanTestKit
 import Testing
 
 @Suite("The checker, given refunds and of resumed payments")

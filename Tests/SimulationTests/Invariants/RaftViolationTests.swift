@@ -1,10 +1,11 @@
-import ClearingModel
-import Engine
-import Raft
-import Simulation
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanRaft
+import SuanpanSimulation
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 /// A good history of shard 1, and then one thing that must not be.
 struct ForgedHistory {

@@ -1,9 +1,9 @@
-import ClearingModel
-import Ledger
-import Simulation
-import TestKit
+import SuanpanClearingModel
+import SuanpanEngineTestKit
+import SuanpanSimulation
+import SuanpanTestKit
+import SuanpanWire
 import Testing
-import Wire
 
 @Suite("The checker, given windows and of their settlement")
 struct WindowViolationTests {

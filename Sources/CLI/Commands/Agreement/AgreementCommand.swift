@@ -1,9 +1,9 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Participants
-import Text
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanSimulatedBanks
+import SuanpanText
 
 struct AgreementCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

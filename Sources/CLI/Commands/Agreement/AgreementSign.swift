@@ -1,9 +1,9 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Text
-import Workload
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWorkload
 
 struct AgreementSign: PaymentRetry {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,10 @@
 import ArgumentParser
-import Audit
-import ClearingModel
-import CommandSupport
-import Experiments
 import Glibc
-import LocalCluster
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanExperiments
+import SuanpanLocalCluster
 
 struct AuditCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,13 +1,13 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import Experiments
-import Faults
 import Glibc
-import LocalCluster
 import ServiceLifecycle
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanText
 import Subprocess
-import Text
 
 struct BenchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,10 @@
 import ArgumentParser
-import CommandSupport
-import Experiments
-import Faults
-import LocalCluster
 import SuanpanClient
-import Text
+import SuanpanCommandSupport
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanText
 
 /// `suanpan chaos …`: injects faults under load, and evaluates whether the cluster kept its guarantees.
 struct ChaosCommand: ParsableCommand {

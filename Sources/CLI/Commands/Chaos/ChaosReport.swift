@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
-import Experiments
-import LocalCluster
+import SuanpanCommandSupport
+import SuanpanExperiments
+import SuanpanLocalCluster
 
 /// Renders earlier measurements again, without a cluster.
 struct ChaosReport: ParsableCommand {

@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import Experiments
-import Faults
-import LocalCluster
 import ServiceLifecycle
+import SuanpanCommandSupport
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanLocalCluster
 
 struct ChaosRunCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 import ArgumentParser
-import Experiments
-import LocalCluster
+import SuanpanExperiments
+import SuanpanLocalCluster
 
 /// Where the evaluation of a run goes.
 struct EvaluationOutput: ParsableArguments {

@@ -1,11 +1,11 @@
-import Admin
 import ArgumentParser
-import Backup
-import Cards
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Text
+import SuanpanAdmin
+import SuanpanBackup
+import SuanpanCards
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
 
 struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,10 @@
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Participants
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanSimulatedBanks
+import SuanpanText
 import Synchronization
-import Text
 
 /// The simulated banks of a supervisor. They respond for all participants of the directory, except those of the gateway
 /// and those that a fault stops.

@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import LocalCluster
 import SuanpanClient
-import TLS
-import Text
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanTLS
+import SuanpanText
 
 struct ClusterCertificates: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

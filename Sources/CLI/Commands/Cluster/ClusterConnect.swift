@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
-import LocalCluster
-import Text
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
 
 struct ClusterConnect: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

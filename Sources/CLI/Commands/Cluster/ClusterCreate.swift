@@ -1,10 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import Configuration
-import LocalCluster
 import Logging
-import Text
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanConfiguration
+import SuanpanLocalCluster
+import SuanpanText
 
 struct ClusterCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,9 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
 
 struct ClusterAddNode: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

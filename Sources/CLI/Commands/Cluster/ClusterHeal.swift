@@ -1,9 +1,9 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import Faults
-import LocalCluster
-import Text
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanText
 
 struct ClusterFaults: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

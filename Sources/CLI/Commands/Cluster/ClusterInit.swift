@@ -1,10 +1,10 @@
-import Admin
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Text
-import Wire
+import SuanpanAdmin
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWire
 
 struct ClusterInit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 import ArgumentParser
-import Faults
-import LocalCluster
+import SuanpanFaults
+import SuanpanLocalCluster
 
 /// The links that `partition` and `slow` affect.
 struct LinkOptions: ParsableArguments {

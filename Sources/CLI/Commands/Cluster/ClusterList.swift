@@ -1,6 +1,6 @@
 import ArgumentParser
-import LocalCluster
-import Text
+import SuanpanLocalCluster
+import SuanpanText
 
 struct ClusterList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

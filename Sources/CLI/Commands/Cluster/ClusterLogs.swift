@@ -1,8 +1,8 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import Faults
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanFaults
+import SuanpanLocalCluster
 
 struct ClusterLogs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

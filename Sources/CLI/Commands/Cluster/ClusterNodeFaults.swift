@@ -1,6 +1,6 @@
 import ArgumentParser
-import Faults
-import LocalCluster
+import SuanpanFaults
+import SuanpanLocalCluster
 
 struct ClusterPowerOff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,10 @@
-import Admin
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import Growth
-import LocalCluster
-import Text
+import SuanpanAdmin
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanGrowth
+import SuanpanLocalCluster
+import SuanpanText
 
 struct ClusterRecover: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,8 +1,8 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Text
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
 
 struct ClusterStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import LocalCluster
 import ServiceLifecycle
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
 import Synchronization
-import Text
 
 struct ClusterUp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

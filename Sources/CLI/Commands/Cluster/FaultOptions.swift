@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
-import Faults
-import LocalCluster
+import SuanpanCommandSupport
+import SuanpanFaults
+import SuanpanLocalCluster
 
 /// How long a fault lasts. The commands that inject faults share it.
 struct FaultOptions: ParsableArguments {

@@ -1,8 +1,8 @@
-import ClearingModel
-import Growth
-import LocalCluster
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWire
 
 /// What `add-node`, `decommission` and `rebalance` will do, and then what they have done.
 struct GrowthReport: Encodable {

@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import Console
-import Experiments
 import Glibc
-import LocalCluster
+import SuanpanCommandSupport
+import SuanpanConsole
+import SuanpanExperiments
+import SuanpanLocalCluster
 
 struct ConsoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
-import LocalCluster
+import SuanpanCommandSupport
+import SuanpanLocalCluster
 
 /// The flags of commands that can start a console beside their cluster.
 struct ConsoleOptions: ParsableArguments {

@@ -1,14 +1,14 @@
 import ArgumentParser
-import Audit
-import ClearingModel
-import CommandSupport
-import Experiments
-import Faults
 import Foundation
-import LocalCluster
-import Reports
-import Text
-import Workload
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanText
+import SuanpanWorkload
 
 /// The steps of the demo. Each load is an experiment on the same testbed.
 struct Demo: Sendable {

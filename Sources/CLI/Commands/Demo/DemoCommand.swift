@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import Experiments
-import LocalCluster
 import ServiceLifecycle
-import Text
+import SuanpanCommandSupport
+import SuanpanExperiments
+import SuanpanLocalCluster
+import SuanpanText
 
 /// Shows a failover and the peak on a cluster in three cities, and audits the result. `make demo` runs it.
 struct DemoCommand: AsyncParsableCommand {

@@ -1,6 +1,6 @@
-import CommandSupport
+import SuanpanCommandSupport
+import SuanpanText
 import Synchronization
-import Text
 
 /// Shows the demo: on a terminal as one screen that changes, elsewhere as the findings of each step.
 ///

@@ -1,9 +1,9 @@
-import Audit
-import ClearingModel
-import Experiments
-import Reports
-import Text
-import Workload
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanExperiments
+import SuanpanReports
+import SuanpanText
+import SuanpanWorkload
 
 /// What the steps of the demo have measured, as lines of at most 67 columns.
 package enum DemoFindings {

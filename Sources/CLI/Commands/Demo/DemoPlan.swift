@@ -1,6 +1,6 @@
-import Experiments
-import Faults
-import Workload
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanWorkload
 
 /// The demo's three loads: the files of `cluster/scenarios/demo`, scaled to a peak and its duration.
 package struct DemoPlan: Sendable {

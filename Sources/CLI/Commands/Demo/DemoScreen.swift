@@ -1,7 +1,7 @@
-import LocalCluster
-import Reports
-import Text
-import Workload
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanText
+import SuanpanWorkload
 
 /// What the demo shows on a terminal: the cities, a chart of the throughput, and its steps.
 package struct DemoScreen: Sendable {

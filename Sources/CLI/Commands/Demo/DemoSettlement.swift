@@ -1,10 +1,10 @@
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Participants
-import Settlement
-import Text
-import Wire
+import SuanpanAdmin
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanSettlement
+import SuanpanText
+import SuanpanWire
 
 extension Demo {
     /// Cuts off the window with all payments of the demo, and settles it. Then compares the central bank's books with

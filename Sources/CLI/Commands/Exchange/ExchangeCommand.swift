@@ -1,6 +1,6 @@
 import ArgumentParser
-import LocalCluster
-import Text
+import SuanpanLocalCluster
+import SuanpanText
 
 struct ExchangeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,11 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import FX
-import GatewayStore
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanCommandSupport
+import SuanpanFX
+import SuanpanLocalCluster
+import SuanpanText
 
 struct ExchangeList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

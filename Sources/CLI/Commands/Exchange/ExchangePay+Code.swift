@@ -1,13 +1,13 @@
 import ArgumentParser
-import ClearingModel
-import Codes
-import CommandSupport
-import HTTP
-import LocalCluster
 import NIOCore
 import NIOHTTP1
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanCodes
+import SuanpanCommandSupport
+import SuanpanHTTP
+import SuanpanLocalCluster
+import SuanpanText
 
 /// What a foreign wallet does at a gateway: scan, quote, pay.
 extension ExchangePay {

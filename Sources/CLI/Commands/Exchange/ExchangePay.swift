@@ -1,10 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import FX
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanCommandSupport
+import SuanpanFX
+import SuanpanLocalCluster
+import SuanpanText
 
 struct ExchangePay: PaymentRetry {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
 import Glibc
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
 
 struct GatewayAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

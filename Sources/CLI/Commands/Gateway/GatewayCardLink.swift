@@ -1,14 +1,14 @@
 import ArgumentParser
-import Cards
-import ClearingModel
-import CommandSupport
-import Configuration
 import Glibc
-import LocalCluster
 import Logging
-import Node
+import SuanpanCards
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanCommandSupport
+import SuanpanConfiguration
+import SuanpanLocalCluster
+import SuanpanService
+import SuanpanText
 
 extension CardAddress: ExpressibleByArgument {
     package init?(argument: String) {

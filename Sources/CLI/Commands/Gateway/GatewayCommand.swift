@@ -1,18 +1,19 @@
 import ArgumentParser
-import CommandSupport
-import Configuration
-import FX
-import Gateway
-import GatewayStore
 import Glibc
-import HTTP
-import ISO20022
-import LocalCluster
 import Logging
 import NIOCore
 import NIOPosix
-import Node
-import TLS
+import SuanpanCommandSupport
+import SuanpanConfiguration
+import SuanpanFX
+import SuanpanGateway
+import SuanpanGatewayStore
+import SuanpanHTTP
+import SuanpanISO20022
+import SuanpanLocalCluster
+import SuanpanSQL
+import SuanpanService
+import SuanpanTLS
 
 struct GatewayCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

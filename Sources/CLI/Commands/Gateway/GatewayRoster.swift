@@ -1,10 +1,10 @@
-import ClearingModel
-import Configuration
-import Gateway
-import LocalCluster
 import Logging
+import SuanpanClearingModel
 import SuanpanClient
-import TLS
+import SuanpanConfiguration
+import SuanpanGateway
+import SuanpanLocalCluster
+import SuanpanTLS
 
 /// Makes a gateway's members from `gateway.yaml` and the client certificates, and keeps them up to date.
 struct GatewayRoster: Sendable {

@@ -1,8 +1,8 @@
-import ClearingModel
-import Configuration
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanConfiguration
+import SuanpanLocalCluster
+import SuanpanText
 
 /// A payment of CNY 52.00 between the two banks that the gateway of a new cluster has.
 struct SamplePayment {

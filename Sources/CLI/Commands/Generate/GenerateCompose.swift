@@ -1,8 +1,8 @@
 import ArgumentParser
-import ClearingModel
-import Configuration
 import Glibc
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanLocalCluster
 
 struct GenerateCompose: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 import ArgumentParser
-import Configuration
-import LocalCluster
+import SuanpanConfiguration
+import SuanpanLocalCluster
 
 // The files for monitoring belong together, so they have one folder.
 

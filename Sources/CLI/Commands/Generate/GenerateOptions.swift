@@ -1,10 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import Configuration
-import Embedded
 import Glibc
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanConfiguration
+import SuanpanEmbedded
+import SuanpanLocalCluster
 
 /// A file that `suanpan cluster generate` writes.
 struct GeneratedFile {

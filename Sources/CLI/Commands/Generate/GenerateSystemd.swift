@@ -1,8 +1,8 @@
 import ArgumentParser
-import ClearingModel
-import Configuration
-import Embedded
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanEmbedded
+import SuanpanLocalCluster
 
 struct GenerateSystemd: ParsableCommand {
     static let configuration = CommandConfiguration(

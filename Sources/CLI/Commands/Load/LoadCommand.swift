@@ -1,11 +1,11 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import Experiments
-import LocalCluster
 import ServiceLifecycle
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanExperiments
+import SuanpanLocalCluster
+import SuanpanWorkload
 import Synchronization
-import Workload
 
 struct LoadCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

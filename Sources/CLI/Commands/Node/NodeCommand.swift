@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import Configuration
 import Logging
-import Node
-import Text
+import SuanpanCommandSupport
+import SuanpanConfiguration
+import SuanpanNode
+import SuanpanText
 
 extension LogFormat: ExpressibleByArgument {}
 

@@ -1,5 +1,5 @@
 import ArgumentParser
-import Workload
+import SuanpanWorkload
 
 /// A duration on the command line, as in `200ms`, `5s`, `2m` or `1h`.
 struct DurationOption: ExpressibleByArgument, CustomStringConvertible, Comparable {

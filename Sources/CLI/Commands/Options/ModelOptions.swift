@@ -1,7 +1,7 @@
 import ArgumentParser
-import ClearingModel
-import GatewayModel
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanGatewayModel
+import SuanpanLocalCluster
 
 extension TransactionID: ExpressibleByArgument {
     public init?(argument: String) { self.init(argument) }

@@ -1,7 +1,7 @@
 import ArgumentParser
-import ClearingModel
-import LocalCluster
-import Text
+import SuanpanClearingModel
+import SuanpanLocalCluster
+import SuanpanText
 
 /// An amount on the command line, as in `52.00`. Its value depends on the currency, which may be known only later.
 struct MoneyOption: ExpressibleByArgument {

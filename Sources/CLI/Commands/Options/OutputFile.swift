@@ -1,5 +1,5 @@
 import Glibc
-import LocalCluster
+import SuanpanLocalCluster
 
 /// A file that the user has named for a result.
 enum OutputFile {

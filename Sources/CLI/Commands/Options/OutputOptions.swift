@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
-import Text
+import SuanpanCommandSupport
+import SuanpanText
 
 /// The result of a command. Scripts get its `Encodable` form, with money in minor units.
 protocol Output: Encodable {

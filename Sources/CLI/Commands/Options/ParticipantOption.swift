@@ -1,7 +1,7 @@
 import ArgumentParser
-import ClearingModel
-import LocalCluster
-import Wire
+import SuanpanClearingModel
+import SuanpanLocalCluster
+import SuanpanWire
 
 /// A participant on the command line: its id, name, BIC, or member id as in `CNAPS:102100099996`.
 struct ParticipantOption: ExpressibleByArgument {

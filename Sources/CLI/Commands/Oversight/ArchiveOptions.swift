@@ -1,8 +1,8 @@
 import ArgumentParser
-import CommandSupport
-import LocalCluster
-import Oversight
 import SuanpanClient
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanOversight
 
 /// `--archive`, for commands that have `--dir` already.
 struct ArchiveOption: ParsableArguments {

@@ -1,9 +1,9 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWire
 
 struct BlockCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Oversight
 import ServiceLifecycle
-import Text
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanOversight
+import SuanpanText
 
 struct ExportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

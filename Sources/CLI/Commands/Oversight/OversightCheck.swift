@@ -1,8 +1,8 @@
 import ArgumentParser
-import CommandSupport
-import LocalCluster
-import Oversight
-import Text
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanOversight
+import SuanpanText
 
 struct RuleOptions: ParsableArguments {
     @Option(help: "Run only this rule. Repeat it for several (default: all).") var rule: [String] = []

@@ -1,13 +1,13 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import Experiments
 import FoundationEssentials
-import LocalCluster
-import Oversight
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Workload
+import SuanpanCommandSupport
+import SuanpanExperiments
+import SuanpanLocalCluster
+import SuanpanOversight
+import SuanpanText
+import SuanpanWorkload
 
 /// Reads a file, and names it in every error.
 private func readFile<Value>(_ path: String, _ read: ([UInt8]) throws -> Value) throws -> Value {

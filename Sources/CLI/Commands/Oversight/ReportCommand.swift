@@ -1,10 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import GatewayModel
-import LocalCluster
-import Oversight
-import Text
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanGatewayModel
+import SuanpanLocalCluster
+import SuanpanOversight
+import SuanpanText
 
 struct OversightReport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

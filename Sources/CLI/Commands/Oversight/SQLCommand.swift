@@ -1,8 +1,8 @@
 import ArgumentParser
-import CommandSupport
 import Glibc
-import LocalCluster
-import Oversight
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanOversight
 
 struct SQLCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,13 +1,13 @@
 import ArgumentParser
-import ClearingModel
-import Client
-import CommandSupport
-import LocalCluster
-import Participants
-import Settlement
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Wire
+import SuanpanClientCore
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanSettlement
+import SuanpanSimulatedBanks
+import SuanpanText
+import SuanpanWire
 
 struct ParticipantsFund: PaymentRetry {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Participants
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanSimulatedBanks
+import SuanpanText
+import SuanpanWire
 
 struct ParticipantsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

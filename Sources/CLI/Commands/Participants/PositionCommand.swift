@@ -1,9 +1,9 @@
 import ArgumentParser
-import ClearingModel
-import LocalCluster
-import Settlement
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanLocalCluster
+import SuanpanSettlement
+import SuanpanText
+import SuanpanWire
 
 struct PositionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,9 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import GatewayModel
-import LocalCluster
-import Text
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanGatewayModel
+import SuanpanLocalCluster
+import SuanpanText
 
 struct PayCommand: PaymentRetry {
     private static let example = """

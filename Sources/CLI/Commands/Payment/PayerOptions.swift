@@ -1,6 +1,6 @@
 import ArgumentParser
-import LocalCluster
-import Workload
+import SuanpanLocalCluster
+import SuanpanWorkload
 
 /// How the payers of a load resume after a failed payment.
 struct PayerOptions: ParsableArguments {

@@ -1,9 +1,9 @@
 import ArgumentParser
-import ClearingModel
-import Client
-import CommandSupport
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
+import SuanpanCommandSupport
+import SuanpanLocalCluster
 
 /// What all commands that pay have in common: their options, and how they submit, wait and report.
 struct PaymentOptions: ParsableArguments {

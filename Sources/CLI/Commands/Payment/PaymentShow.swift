@@ -1,13 +1,13 @@
 import ArgumentParser
-import ClearingModel
-import Client
-import CommandSupport
-import GatewayModel
-import LocalCluster
-import Oversight
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Wire
+import SuanpanClientCore
+import SuanpanCommandSupport
+import SuanpanGatewayModel
+import SuanpanLocalCluster
+import SuanpanOversight
+import SuanpanText
+import SuanpanWire
 
 struct PaymentShow: PaymentRetry {
     static let configuration = CommandConfiguration(

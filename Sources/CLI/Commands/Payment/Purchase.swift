@@ -1,8 +1,8 @@
-import ClearingModel
-import Client
-import CommandSupport
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
+import SuanpanCommandSupport
+import SuanpanLocalCluster
 
 /// The payments for one purchase. Each of them replaces the one before, which has failed.
 ///

@@ -1,10 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import GatewayModel
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanCommandSupport
+import SuanpanGatewayModel
+import SuanpanLocalCluster
+import SuanpanText
 
 struct RefundCommand: PaymentRetry {
     static let configuration = CommandConfiguration(

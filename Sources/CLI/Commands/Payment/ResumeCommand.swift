@@ -1,8 +1,8 @@
 import ArgumentParser
-import ClearingModel
-import Client
-import CommandSupport
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanCommandSupport
+import SuanpanLocalCluster
 
 struct ResumeCommand: PaymentRetry {
     static let configuration = CommandConfiguration(

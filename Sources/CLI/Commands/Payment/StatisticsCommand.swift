@@ -1,10 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Oversight
-import Settlement
-import Text
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanOversight
+import SuanpanSettlement
+import SuanpanText
 
 struct StatisticsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

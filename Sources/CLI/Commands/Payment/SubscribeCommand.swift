@@ -1,12 +1,12 @@
 import ArgumentParser
-import ClearingModel
-import Client
-import CommandSupport
-import LocalCluster
 import ServiceLifecycle
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
 import Synchronization
-import Text
 
 struct SubscribeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,12 +1,12 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import Experiments
-import Faults
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Workload
+import SuanpanCommandSupport
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWorkload
 
 struct PlanCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

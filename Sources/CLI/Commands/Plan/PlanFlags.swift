@@ -1,8 +1,8 @@
 import ArgumentParser
-import ClearingModel
-import Experiments
-import LocalCluster
-import Text
+import SuanpanClearingModel
+import SuanpanExperiments
+import SuanpanLocalCluster
+import SuanpanText
 
 /// The requirements of a plan. `nil` = the flag was not given.
 package struct PlanFlags: ParsableArguments {

@@ -1,10 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import Codes
-import CommandSupport
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanCodes
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
 
 struct QRCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

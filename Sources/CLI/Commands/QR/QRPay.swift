@@ -1,11 +1,11 @@
 import ArgumentParser
-import ClearingModel
-import Client
-import Codes
-import CommandSupport
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanClientCore
+import SuanpanCodes
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
 
 struct QRPay: PaymentRetry {
     static let configuration = CommandConfiguration(

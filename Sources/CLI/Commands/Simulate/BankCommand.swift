@@ -1,8 +1,8 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Participants
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanSimulatedBanks
 
 struct BankCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

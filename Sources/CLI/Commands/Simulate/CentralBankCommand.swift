@@ -1,9 +1,9 @@
 import ArgumentParser
-import ClearingModel
-import LocalCluster
-import Participants
-import Settlement
-import Text
+import SuanpanClearingModel
+import SuanpanLocalCluster
+import SuanpanSettlement
+import SuanpanSimulatedBanks
+import SuanpanText
 
 struct CentralBankCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

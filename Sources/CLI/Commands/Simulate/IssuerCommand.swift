@@ -1,8 +1,8 @@
 import ArgumentParser
-import Cards
-import CommandSupport
-import Configuration
-import LocalCluster
+import SuanpanCards
+import SuanpanCommandSupport
+import SuanpanConfiguration
+import SuanpanLocalCluster
 
 struct IssuerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

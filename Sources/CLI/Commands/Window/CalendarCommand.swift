@@ -1,10 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Wire
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWire
 
 /// Shows the open business days. An operator can keep days open longer, or open the next day
 /// early.

@@ -1,10 +1,10 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Participants
-import Settlement
-import Text
+import SuanpanAdmin
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanSettlement
+import SuanpanText
 
 struct SettleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,14 +1,14 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
 import Foundation
-import GatewayModel
-import LocalCluster
-import Oversight
-import Settlement
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Wire
+import SuanpanCommandSupport
+import SuanpanGatewayModel
+import SuanpanLocalCluster
+import SuanpanOversight
+import SuanpanSettlement
+import SuanpanText
+import SuanpanWire
 
 /// Whose payments of which window.
 struct StatementOptions: ParsableArguments {

@@ -1,12 +1,12 @@
 import ArgumentParser
-import ClearingModel
-import CommandSupport
-import LocalCluster
-import Participants
-import Settlement
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Wire
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanSettlement
+import SuanpanSimulatedBanks
+import SuanpanText
+import SuanpanWire
 
 /// `suanpan window …`: shows the settlement windows, and cuts them off.
 struct WindowCommand: ParsableCommand {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// An exchange in the provider's file. 0 stands for `nil`.
 extension Exchange {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// An FX payment, as its provider knows it: the source leg pays the provider, and the destination leg pays the payee.
 package struct Exchange: Sendable {

@@ -1,6 +1,6 @@
-import ClearingModel
-import FX
 import Glibc
+import SuanpanClearingModel
+import SuanpanSQL
 
 /// The file of an FX provider. It is no cache: refunds come for 30 days, and the cluster keeps two. Its calls block.
 package final class ExchangeFile: ExchangeStore {

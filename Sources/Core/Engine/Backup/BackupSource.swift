@@ -1,10 +1,10 @@
-import Backup
-import ClearingModel
 import DequeModule
-import Ledger
-import LogStore
-import Raft
-import Wire
+import SuanpanBackup
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
 
 /// Serves backups from any replica (docs/internals/decisions/0038-backup.md). It reads for one request at a time, and
 /// at the pace of other copies, so that payments come first. It keeps no file for a backup.

@@ -1,9 +1,9 @@
-import Backup
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
-import Wire
+import SuanpanBackup
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
 
 /// Takes a backup into a replica that waits for its recovery, one shard at a time. Each reply names the part that the
 /// replica lacks next. That follows from the replica alone, so a restore can be interrupted anywhere.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Whether a replica keeps up with its leader. It works in rounds (Raft thesis §4.2.1): a round ends when the replica
 /// has applied what the leader had committed at its start. A short round shows that little was missing.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Ledger
+import SuanpanClearingModel
+import SuanpanLedger
 
 /// How a leader handles numbered credit batches. As the source, the leader sends each batch until the destination
 /// confirms the batch. As the destination, the leader accepts each batch once and confirms the batch after applying it.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// How a leader ends the payments whose authorisation has timed out.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// How a leader closes its open entry and proposes it to Raft.
 ///

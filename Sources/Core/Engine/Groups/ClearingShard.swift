@@ -1,9 +1,9 @@
-import ClearingModel
 import DequeModule
-import Ledger
-import LogStore
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
 
 /// The payments of one shard: their ledger and, while this replica leads, everything that is on its way into the log.
 final class ClearingShard {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Ledger
+import SuanpanClearingModel
+import SuanpanLedger
 
 /// What a leader remembers in memory about the credits to one other shard: which batches it has sent, where and when.
 ///

@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanWire
 
 /// Requests a `RecallPage` from a shard's leader.
 struct RecallRequest: WireStruct {

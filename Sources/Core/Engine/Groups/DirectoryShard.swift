@@ -1,8 +1,8 @@
-import ClearingModel
 import DequeModule
-import Ledger
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
 
 /// This node's replica of the directory.
 final class DirectoryShard {

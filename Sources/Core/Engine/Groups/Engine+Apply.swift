@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 
 /// Applies committed entries. They come from memory if they are still there, otherwise from the log on disk.
 extension Engine {

@@ -1,5 +1,5 @@
-import ClearingModel
-import LogStore
+import SuanpanClearingModel
+import SuanpanLogStore
 
 /// Takes checkpoints, and lets the log delete old segments when no checkpoint and no retained day needs them.
 ///

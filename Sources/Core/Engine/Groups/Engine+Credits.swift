@@ -1,5 +1,5 @@
-import ClearingModel
-import Ledger
+import SuanpanClearingModel
+import SuanpanLedger
 
 enum CreditMessage {
     case batch(CreditBatch)

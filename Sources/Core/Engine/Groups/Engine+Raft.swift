@@ -1,6 +1,6 @@
-import LogStore
-import Raft
-import Wire
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
 
 /// Connects Raft with the log, the network and the state machines.
 extension Engine {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanRaft
 
 /// Makes running replicas from a recovered log. Each shard loads its newest intact checkpoint, and then gets its Raft
 /// replica. The entries between the checkpoint and the commit index are applied later, when the commit index is known

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Compares the states of the replicas. Replicas that have applied the same log must have the same state. If two states
 /// differ, one of them contains wrong results.

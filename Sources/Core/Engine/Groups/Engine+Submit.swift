@@ -1,6 +1,6 @@
-import ClearingModel
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanRaft
+import SuanpanWire
 
 /// The path of a payment through the leader. The leader checks the payment in the receive buffer, copies it once into
 /// the open entry, and replies when the entry is applied.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Settlement windows. The directory decides which window is open, and which one was settled last. Every leader writes
 /// both numbers into its entries.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// When a leader may use its clock (docs/internals/decisions/0019-timeouts-and-clocks.md).
 extension Group {

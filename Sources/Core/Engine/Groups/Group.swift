@@ -1,8 +1,8 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
 
 /// One group on this node: its Raft replica and its state machine, and how much of the log is applied.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The groups that have a replica on this node.
 struct GroupTable {

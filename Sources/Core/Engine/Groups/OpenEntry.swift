@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanWire
 
 /// A request whose records are in an entry: where to send the reply, and how many of the entry's decisions belong to
 /// it.

@@ -1,7 +1,7 @@
-import ClearingModel
 import DequeModule
-import LogStore
-import Raft
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanRaft
 
 /// Writes that the Raft replicas have requested and that are not durable yet, oldest first.
 struct PendingPersists {

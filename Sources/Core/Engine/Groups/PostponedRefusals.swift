@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Payments that have come to a replica while its shard has no leader, or to a new leader that cannot decide yet. They
 /// are refused when the leader is known, and the refusal names it. So the sender finds the new leader without trying

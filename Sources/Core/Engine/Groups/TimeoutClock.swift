@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Compares a shard's ledger time with elapsed time, so that its leader can keep timeouts at their length.
 ///

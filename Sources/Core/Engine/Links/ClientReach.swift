@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Notices that clients cannot reach this node, while its peers can. Then no election happens by itself.
 ///

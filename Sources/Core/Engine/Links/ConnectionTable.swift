@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The connections of this node. When a connection ends, a new connection may use its slot, but gets another id.
 struct ConnectionTable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Accepts connections, reads requests from them, and sends replies and refusals.
 extension Engine {

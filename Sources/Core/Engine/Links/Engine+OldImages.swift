@@ -1,6 +1,6 @@
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanWire
 
 /// How far a node's log was durable in one of its runs.
 struct DiskMark: WireStruct, Equatable {

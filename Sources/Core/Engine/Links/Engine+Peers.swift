@@ -1,8 +1,8 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
 
 /// Exchanges messages with other nodes: Raft, notices, credits, directory updates, snapshots and repairs.
 extension Engine {

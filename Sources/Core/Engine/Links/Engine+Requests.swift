@@ -1,6 +1,6 @@
-import Backup
-import ClearingModel
-import Wire
+import SuanpanBackup
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Passes each frame of a client to the part of the engine that serves it.
 extension Engine {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The leader of each shard, as far as this node knows.
 struct LeaderTable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Remembers when this node last sent notices to its peers, and from when on it may treat a silent peer as failed.
 struct LinkWatch {

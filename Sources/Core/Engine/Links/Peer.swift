@@ -1,6 +1,6 @@
-import ClearingModel
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanRaft
+import SuanpanWire
 
 /// Another node: its connection, the Raft messages that wait to be sent to it in this loop iteration, and its latest
 /// notice.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// The hash of a group's complete state after an entry.
 package struct StateHash: WireStruct, Hashable {

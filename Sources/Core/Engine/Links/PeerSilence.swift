@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// An adaptive failure detector: notices that another node is silent, long before its connection ends.
 ///

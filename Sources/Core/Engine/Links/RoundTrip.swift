@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The round-trip time to another node, measured with the notices that both nodes send anyway.
 ///

@@ -1,7 +1,7 @@
-import ClearingModel
-import LogStore
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
 
 /// A committed position of a shard's log, at which the receiver is no member.
 struct Removal: WireStruct {

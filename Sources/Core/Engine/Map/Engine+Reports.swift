@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
 
 /// Tells the peers what this node has, and collects what they have.
 extension Engine {

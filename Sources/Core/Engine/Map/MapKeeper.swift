@@ -1,6 +1,7 @@
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanWire
 
 /// Keeps the newest cluster map. A node uses a map only when its file is durable, so a restart never goes back.
 ///

@@ -1,7 +1,7 @@
-import ClearingModel
-import Growth
-import Ledger
-import Wire
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanLedger
+import SuanpanWire
 
 /// Changes the map while this node leads the directory: for the planner, for operators, and for nodes on empty disks.
 ///

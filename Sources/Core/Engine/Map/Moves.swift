@@ -1,7 +1,7 @@
-import ClearingModel
 import DequeModule
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanRaft
+import SuanpanWire
 
 /// Moves the members of the shards that this node leads towards the map. It remembers no step, so another leader goes
 /// on wherever this one stops.

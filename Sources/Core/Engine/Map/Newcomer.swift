@@ -1,6 +1,7 @@
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanWire
 
 /// The incarnation and the map with which a newcomer starts. Only the connection that asked for it gets it.
 struct Admission: WireStruct {

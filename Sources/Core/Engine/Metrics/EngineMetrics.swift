@@ -1,7 +1,7 @@
-import ClearingModel
-import Growth
-import Meters
-import Wire
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanMeters
+import SuanpanWire
 
 /// Counters since the start of the engine. They only grow. Values that can also fall are read from the engine itself.
 package struct EngineMetrics: Sendable {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanWire
 
 /// Makes submissions idempotent: gives the exact status for ids that were decided before. When an entry is applied, the
 /// ledger compares only fingerprints of the ids. So the leader reads the original record from the log and compares the

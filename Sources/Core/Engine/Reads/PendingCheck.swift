@@ -1,8 +1,8 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
 
 /// A request that contains ids which the ledger already knows. The reply waits until the original records are read and
 /// compared.

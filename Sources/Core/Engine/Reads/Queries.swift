@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Serves linearizable queries for payments and positions. A reply always includes everything that was committed before
 /// the query arrived. So each read waits for two things: a quorum must confirm that this replica still leads, and the

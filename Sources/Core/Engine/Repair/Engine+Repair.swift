@@ -1,6 +1,7 @@
-import ClearingModel
-import LogStore
-import Raft
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanRaft
 
 /// Repairs entries that this node's log cannot read. The node fetches them from a peer and writes them again as repair
 /// records. A repair record fills a hole and never removes later entries. Until the repair is complete, the replica

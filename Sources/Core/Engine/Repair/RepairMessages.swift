@@ -1,7 +1,7 @@
-import ClearingModel
-import LogStore
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
 
 /// Requests log entries from a peer, to fill a hole or to get entries from before a snapshot.
 struct RepairRequest: WireStruct {

@@ -1,7 +1,7 @@
-import ClearingModel
 import DequeModule
-import Ledger
-import LogStore
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
 
 /// The ordinals up to which a replica's runs have become durable, and since when. As a leader, it takes the horizon
 /// from them.

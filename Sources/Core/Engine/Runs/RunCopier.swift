@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanWire
 
 /// Limits the bytes of old entries, runs and snapshots that a node copies from its peers, so that payments come first.
 struct CopyBudget {

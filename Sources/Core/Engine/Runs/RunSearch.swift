@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import LogStore
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
 
 /// What one request knows of the runs. The request is looked up from the beginning after every wait for the disk, and
 /// then searches only the runs that are new since. So it does not matter what the ledger has done meanwhile.

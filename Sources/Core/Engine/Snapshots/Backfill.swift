@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import LogStore
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
 
 /// Fetches old entries from peers, for one shard at a time. The retained days need these entries, but this
 /// node's log does not have them. Either a snapshot replaced them, or they were damaged. See

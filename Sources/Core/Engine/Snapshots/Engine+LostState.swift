@@ -1,5 +1,5 @@
-import ClearingModel
-import LogStore
+import SuanpanClearingModel
+import SuanpanLogStore
 
 /// Restores the state of a replica that still has its log, but has no state to which it could apply the log. This
 /// happens when the log's old entries are deleted and all checkpoints that replace them are damaged.

@@ -1,6 +1,6 @@
-import Ledger
-import LogStore
-import Wire
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanWire
 
 /// The part of a snapshot that has arrived, and the ledger that is restored from it.
 struct ReceivedSnapshot {

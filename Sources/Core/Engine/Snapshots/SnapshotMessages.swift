@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// The reply of a snapshot's receiver.
 struct SnapshotReply: WireStruct {

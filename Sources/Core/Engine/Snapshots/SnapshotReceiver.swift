@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanWire
 
 /// Receives snapshots. A node receives one snapshot at a time.
 ///

@@ -1,6 +1,6 @@
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanLogStore
+import SuanpanWire
 
 /// Sends snapshots. A node sends one snapshot at a time, to one follower of one group.
 ///

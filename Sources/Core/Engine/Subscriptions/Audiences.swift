@@ -1,5 +1,5 @@
-import ClearingModel
-import Ledger
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Numbers the sets of participants that a subscription may cover: everybody, one participant, or all participants of a
 /// certificate. And finds the numbers by participant, three times for each payment.

@@ -1,6 +1,6 @@
-import ClearingModel
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanRaft
+import SuanpanWire
 
 /// The notifications of one subscription from one shard.
 ///

@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
 
 /// A read of the log for subscribers.
 struct PastRead {

@@ -1,8 +1,8 @@
-import ClearingModel
 import DequeModule
-import Ledger
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
 
 /// Notifies participants and regulators of payments, and sends authorisation requests to banks.
 /// docs/internals/decisions/0010-subscriptions.md says why it works like this.

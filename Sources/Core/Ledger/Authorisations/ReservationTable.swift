@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A payment that waits for authorisation. Meanwhile its funds are reserved.
 struct Reservation {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What a shard knows of a participant's authorisations, and how much of its funds are reserved.
 struct Party: BitwiseCopyable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 // The reservations in an encoded state. docs/reference/entries.md, "State", describes the bytes.
 extension ShardLedger {

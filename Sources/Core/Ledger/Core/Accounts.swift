@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// One participant as the apply loop sees it. The type is trivial, so the loop can work on a plain array of accounts.
 struct Account: BitwiseCopyable {

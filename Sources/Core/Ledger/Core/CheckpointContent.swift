@@ -1,4 +1,4 @@
-import Wire
+import SuanpanWire
 
 /// What a checkpoint contains for one group. The parts stay separate and are written one after the other. Joining them
 /// would copy many megabytes on the event loop, and would need twice the memory.

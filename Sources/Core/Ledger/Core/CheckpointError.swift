@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Why a checkpoint cannot be used. The replica then needs an earlier checkpoint, or a snapshot from another replica.
 package enum CheckpointError: Error, Hashable, Sendable, CustomStringConvertible {

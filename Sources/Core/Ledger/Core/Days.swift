@@ -1,4 +1,5 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWire
 
 /// One business day of a shard.
 final class Day {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// An entry that is being filled. Records are copied once, directly to their final position after the header. Sections
 /// and facts are collected separately, and follow the records when the entry is sealed.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// The first 64 bytes of every data entry's payload. They contain what the shard adds to the submitted records.
 ///
@@ -8,7 +8,7 @@ import Wire
 package struct EntryHeader: Hashable, Sendable {
     package static let size = 64
     /// The version of the formats of entries, states and memtables. Whoever changes it also changes
-    /// `NodeLog.formatVersion`, so that a node does not start on an old disk.
+    /// `Layout.formatVersion`, so that a node does not start on an old disk.
     package static let schema: UInt16 = 12
 
     /// This flag is set if the entry closes the open credit batches after its records.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What `RecordContext.check` has found out about a payment. Participants and permissions are slots of their tables.
 struct CheckedPayment {

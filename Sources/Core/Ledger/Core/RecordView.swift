@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A record in an entry. Its fields are read where they are, because a copy of each record would slow apply down.
 struct RecordView {

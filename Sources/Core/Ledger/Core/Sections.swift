@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// The type of a section. The log contains the raw values, so they never change.
 package enum SectionType: UInt16, Sendable, CaseIterable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 extension ShardLedger {
     /// Applies one committed data entry: its windows, its sections, its records, and its flush mark.

@@ -1,4 +1,4 @@
-import Wire
+import SuanpanWire
 
 extension ShardLedger {
     /// Encodes the state after `appliedIndex`, and the memtables. A restore needs nothing else.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Totals of one currency on one shard, in minor units.
 package struct CurrencyBalance: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Buffers of the apply loop. They are allocated once and used for all entries.
 final class RecordScratch {

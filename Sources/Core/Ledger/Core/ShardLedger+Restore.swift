@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 extension ShardLedger {
     /// Reads the state into this ledger, which must be new. Returns the digest that the index must have.

@@ -1,4 +1,5 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWire
 
 /// All replicas of a shard must always have the same settings. Otherwise their ledgers would become different.
 package struct LedgerOptions: Hashable, Sendable {

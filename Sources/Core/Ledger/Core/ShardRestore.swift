@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Restores a shard's ledger from a checkpoint, or from a snapshot that is still arriving. The whole state is read at
 /// once. The memtables are read in pieces of any size. So the event loop can do other work between two pieces.

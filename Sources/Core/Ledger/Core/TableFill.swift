@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// How full one of a ledger's bounded tables is.
 package struct TableFill: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// What one batch credits to one participant: the sum of the accepted payments since the last batch. In a batch of
 /// totals, it is the sum of all payments so far.

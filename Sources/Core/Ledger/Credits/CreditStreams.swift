@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Why a credit stream is halted. This is part of the ledger's state. A halted stream continues only in a new epoch.
 package enum StreamHalt: UInt8, Sendable, CaseIterable {

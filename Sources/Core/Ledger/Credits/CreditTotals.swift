@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 // An example. Shard 1 has paid 900 to A, who belongs to shard 2. Then shard 1 loses the disks that had the last payment
 // of 200, and continues without it (unsafe recovery).

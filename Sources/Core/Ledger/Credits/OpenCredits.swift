@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// What accepted payments of one window owe to a creditor of another shard, as far as it is in no batch yet.
 struct OpenCredit: WireStruct, Hashable {

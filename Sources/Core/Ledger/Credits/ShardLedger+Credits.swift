@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // An example. Shard 1 accepts three payments of 5.00 from A to B. B belongs to shard 2.
 //

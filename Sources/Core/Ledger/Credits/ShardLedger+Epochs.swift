@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 // With its first entry of an epoch, every shard begins all its streams again, both ways
 // (docs/internals/decisions/0037-loss-epochs.md):

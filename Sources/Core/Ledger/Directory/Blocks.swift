@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 // A page can replace a record, but not delete one. So each block has a numbered row, and pages replace rows:
 //

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// What the directory replies to one command.
 package enum DirectoryReply: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 extension DirectoryLedger {
     /// The next page of changes for a shard with this cursor; `nil` if the shard has all changes.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// The ledger of group 0, the directory: participants, permissions and blocks with their last versions, the calendar,
 /// the settlement windows, the merchants and the profiles.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Identifies a permission. There is at most one permission for each pair of instructing participant and debtors.
 struct PermissionKey: Hashable, Comparable, BitwiseCopyable {

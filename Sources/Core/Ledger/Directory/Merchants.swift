@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// All merchants, in ascending order of their ids. Only the directory has this table.
 struct MerchantTable: WireStruct {

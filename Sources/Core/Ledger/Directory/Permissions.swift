@@ -1,4 +1,5 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanWire
 
 /// A permission as the apply loop sees it.
 struct PermissionRow: BitwiseCopyable {

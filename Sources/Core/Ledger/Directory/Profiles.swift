@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// A profile, with every BIC and member id that its participant has ever had, oldest first.
 struct ProfileRow: WireStruct {

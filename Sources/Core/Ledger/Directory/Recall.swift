@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 // After a loss, shards may know changes that the directory has lost. So in every new epoch, its leader *recalls* them:
 //

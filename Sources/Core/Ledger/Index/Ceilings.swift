@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// For one business day, the highest sequences that have a final slot. An id above its ceiling is new, so a leader need
 /// not search the runs for it.

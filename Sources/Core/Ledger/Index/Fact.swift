@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What a leader has found below the horizon for one record of an entry. In the entry it has the same 24 bytes as here.
 ///

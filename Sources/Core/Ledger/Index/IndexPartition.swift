@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The newest part of the transaction index: extendible hashing (Fagin, Nievergelt, Pippenger, Strong, TODS 1979).
 ///

@@ -1,12 +1,5 @@
-import ClearingModel
-
-/// What a run contains.
-package enum RunKind: UInt8, CaseIterable, Sendable {
-    /// The final slots of the transaction index.
-    case ids = 1
-    /// The rows that sum the refunds of a payment.
-    case refunds = 2
-}
+import SuanpanClearingModel
+import SuanpanWire
 
 /// What identifies a slot or a refund row, in memory and in runs.
 package struct IndexKey: Hashable, Sendable, BitwiseCopyable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// What the records of one range of ordinals have written: their final slots, and the refund rows that they changed.
 ///

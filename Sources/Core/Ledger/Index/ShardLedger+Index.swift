@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What the index knows about an id: the ordinal and outcome of the record with the same key.
 package struct IndexHit: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // Prefunding. A participant pays with funds that the settlement agent holds for it. The agent reports what it has
 // received (a deposit), and needs the ledger's acceptance before it pays something back (a withdrawal).

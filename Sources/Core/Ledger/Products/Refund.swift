@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 // An example. Bank 104 has paid 100 to institution 9. The institution refunds 60, and then 60 again, perhaps from
 // two programs at the same time. All refunds are debits of institution 9, so its shard decides one after the other.

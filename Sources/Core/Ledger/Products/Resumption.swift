@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // An example. A purchase is to be paid with F, but the payer's account lacks funds. The payer tries it with two other
 // banks at the same time.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // An example. A payer signs an agreement with bank 104, and pays 25.00 for the first time. Institution 7 sends both as
 // one record, which the bank authorises:

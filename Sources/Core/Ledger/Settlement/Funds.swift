@@ -1,4 +1,4 @@
-import Wire
+import SuanpanWire
 
 /// The balance of a participant of this shard at the settlement agent. Payments never read this.
 struct Funds: BitwiseCopyable {

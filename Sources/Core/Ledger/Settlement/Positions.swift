@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// The debits and credits of one participant in one window.
 struct Position: BitwiseCopyable, Equatable {

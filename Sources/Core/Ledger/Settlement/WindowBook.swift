@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// What the directory has decided about the settlement windows.
 struct WindowBook: WireStruct {

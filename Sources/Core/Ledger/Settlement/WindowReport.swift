@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// The positions of one shard's participants in a closed window. It never changes.
 struct WindowReport: WireStruct {

@@ -1,6 +1,7 @@
-import ClearingModel
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanRaft
+import SuanpanWire
 
 /// The first block of a checkpoint file. The sections follow, each at a multiple of 4 KiB.
 struct CheckpointHeader {
@@ -30,7 +31,7 @@ struct CheckpointHeader {
     func encoded(cluster: ClusterID) -> Slab {
         var writer = WireWriter(reserving: Self.bytes)
         writer.u64(Layout.checkpointMagic)
-        writer.u32(NodeLog.formatVersion)
+        writer.u32(Layout.formatVersion)
         writer.u32(UInt32(info.shard.rawValue))
         writer.cluster(cluster)
         writer.id(info.index)
@@ -66,7 +67,7 @@ extension CheckpointHeader {
     /// Reads a header. Returns `nil` if the header is damaged or belongs to another checkpoint.
     init?(_ bytes: UnsafeRawBufferPointer, cluster: ClusterID, shard: ShardID, index: LogIndex) {
         guard bytes.count == Self.bytes, Layout.load(bytes, 0, UInt64.self) == Layout.checkpointMagic,
-            Layout.isIntact(bytes), Layout.load(bytes, 8, UInt32.self) == NodeLog.formatVersion,
+            Layout.isIntact(bytes), Layout.load(bytes, 8, UInt32.self) == Layout.formatVersion,
             Layout.load(bytes, 12, UInt32.self) == UInt32(shard.rawValue), ClusterID(bytes, 16) == cluster,
             Layout.load(bytes, 32, UInt64.self) == index.rawValue
         else { return nil }

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Reads a checkpoint: its header, and then its sections.
 struct CheckpointReader {

@@ -1,5 +1,6 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// A snapshot that a peer sends in pieces. Each piece is written to a file with the layout of a checkpoint.
 struct IncomingSnapshot {

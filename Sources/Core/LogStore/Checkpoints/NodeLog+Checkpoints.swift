@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import Raft
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
 
 /// A section of a checkpoint file. The section can be read in pieces.
 package struct CheckpointSection: Hashable, Sendable {

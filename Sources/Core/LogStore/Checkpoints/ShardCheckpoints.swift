@@ -1,6 +1,7 @@
-import ClearingModel
-import Ledger
-import Raft
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLedger
+import SuanpanRaft
 
 /// The checkpoints of one shard: those on disk, the one that is being written, and the one that is being read.
 ///

@@ -1,6 +1,6 @@
-import ClearingModel
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanRaft
+import SuanpanWire
 
 /// The position of a snapshot in the log: the last entry that the snapshot's state includes.
 package struct SnapshotHead: Equatable, Sendable {

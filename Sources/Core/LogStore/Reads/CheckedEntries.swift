@@ -1,4 +1,4 @@
-import Wire
+import SuanpanWire
 
 /// The whole entries that were read and checked last. Banks resubmit many payments together, so many reads may want
 /// payments of the same entry, one soon after the other.

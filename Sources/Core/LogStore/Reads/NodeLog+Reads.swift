@@ -1,7 +1,8 @@
-import ClearingModel
-import Ledger
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
 
 extension NodeLog {
     /// Entries that are smaller than `mergeBelow` are read together with their neighbours. Between two of them there

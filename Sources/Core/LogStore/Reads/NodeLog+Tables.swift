@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Reads that wait for the table of an older segment, or for a search in it.
 extension NodeLog {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// What the owner wants to read.
 struct ReadRequest {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Looks for the entry with one payment in a table on disk. Reads a window of rows at a time, and mostly only one.
 ///

@@ -1,4 +1,5 @@
-import Wire
+import SuanpanFileFormats
+import SuanpanWire
 
 /// The start of the log: recovery, then the first write batch of a new generation.
 ///

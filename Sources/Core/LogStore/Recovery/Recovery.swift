@@ -1,5 +1,6 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// Reads a data directory, one disk operation at a time, and rebuilds the log of every shard.
 ///

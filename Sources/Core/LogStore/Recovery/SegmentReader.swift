@@ -1,5 +1,6 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// Reads one segment: first its header, then its summary or its table. The newest segment has no table yet, and a table
 /// may be damaged. In both cases the reader scans the batches instead.

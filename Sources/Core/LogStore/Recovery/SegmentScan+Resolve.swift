@@ -1,4 +1,5 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanFileFormats
 
 /// The result of a scan: the content of the segment, and the offset where the log continues.
 struct Resolution {

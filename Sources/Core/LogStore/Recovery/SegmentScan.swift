@@ -1,5 +1,6 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// A record that recovery found in the batches or in the table of a segment.
 struct ScannedRecord {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanRaft
+import SuanpanWire
 
 /// A membership record in the log. `payload` is `nil` if recovery still has to read the membership.
 struct FoundMembership {

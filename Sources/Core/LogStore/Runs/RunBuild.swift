@@ -1,6 +1,7 @@
-import ClearingModel
-import Ledger
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLedger
+import SuanpanWire
 
 /// Writes one run, from a memtable or from the runs of the level below.
 ///

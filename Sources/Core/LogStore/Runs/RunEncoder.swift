@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// Turns outcomes and items into the blocks of a run. It keeps only the filter and the blocks that nobody has taken.
 package final class RunEncoder {

@@ -1,44 +1,6 @@
-import ClearingModel
-import Ledger
-import Wire
-
-/// Names a run. Its bytes follow from the log alone, so runs of one name are equal on all replicas.
-package struct RunName: Hashable, Sendable {
-    package var kind: RunKind
-    package var shard: ShardID
-    package var ordinals: Range<Ordinal>
-    /// The digest of the index at the end of the run. An unsafe recovery can give ordinals again, but not this.
-    package var digest: UInt64
-
-    package init(_ kind: RunKind, _ shard: ShardID, _ ordinals: Range<Ordinal>, digest: UInt64) {
-        self.kind = kind
-        self.shard = shard
-        self.ordinals = ordinals
-        self.digest = digest
-    }
-
-    var from: Ordinal { ordinals.lowerBound }
-    var to: Ordinal { ordinals.upperBound }
-    var span: Int { Int(to.rawValue - from.rawValue) }
-}
-
-extension RunName: WireValue {
-    package func encode(into writer: inout WireWriter) {
-        writer.u8(kind.rawValue)
-        writer.id(shard)
-        writer.id(from)
-        writer.id(to)
-        writer.u64(digest)
-    }
-
-    package init(decoding reader: inout WireReader) throws(WireError) {
-        var kind = RunKind.ids
-        try reader.field(&kind, "run kind")
-        let (shard, from, to): (ShardID, Ordinal, Ordinal) = (try reader.id(), try reader.id(), try reader.id())
-        guard from < to, to.rawValue <= Ordinal.count else { throw .invalid(field: "run range", value: to.rawValue) }
-        self.init(kind, shard, from..<to, digest: try reader.u64())
-    }
-}
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 extension RunKind {
     /// Words of 64 bits in an item. The first is the fingerprint, and the second has the tag and the ordinal.

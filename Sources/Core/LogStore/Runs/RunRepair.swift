@@ -1,5 +1,6 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// Goes through a run that is not sound, and replaces each wrong or missing block by that of a peer.
 ///

@@ -1,6 +1,7 @@
-import ClearingModel
-import Ledger
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLedger
+import SuanpanWire
 
 extension RunSet {
     /// What the runs can say about a key without the disk.

@@ -1,5 +1,6 @@
-import ClearingModel
-import Ledger
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLedger
 
 /// The runs of one shard and one kind. It decides which of them count, and which to write, merge and remove.
 ///

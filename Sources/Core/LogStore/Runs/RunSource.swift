@@ -1,6 +1,7 @@
-import ClearingModel
-import Ledger
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLedger
+import SuanpanWire
 
 /// Feeds an encoder in steps of about a millisecond.
 protocol RunSource: AnyObject {

@@ -1,6 +1,7 @@
-import ClearingModel
-import Ledger
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLedger
+import SuanpanWire
 
 /// The runs of a node, for all its shards (docs/internals/decisions/0034-runs.md). Like the log, it never touches the
 /// disk itself: it emits disk operations and takes their results.

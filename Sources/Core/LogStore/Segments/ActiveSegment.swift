@@ -1,5 +1,6 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// The segment that receives new write batches. It keeps room for its table, which is written when the segment is
 /// sealed.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The removal of the oldest segments. First the shards' logs get new starts above these segments. The files are
 /// removed when the new starts are durable.

@@ -1,3 +1,5 @@
+import SuanpanFileFormats
+
 /// The steps of a segment roll, the change to the next segment. The log writes no batch during a roll. So the whole old
 /// segment is durable before the next segment gets its first batch.
 enum Roll: Hashable {

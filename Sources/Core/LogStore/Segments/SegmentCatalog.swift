@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What the log knows about a segment without reading its table.
 struct SegmentInfo {

@@ -1,5 +1,6 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// A short form of a segment's table. Its replay gives the same log as the table's replay.
 ///

@@ -1,4 +1,5 @@
-import ClearingModel
+import SuanpanClearingModel
+import SuanpanFileFormats
 
 /// The entries of one segment, sorted by shard and index. Reads use this table to find an entry.
 final class SegmentTable {

@@ -1,4 +1,5 @@
-import Wire
+import SuanpanFileFormats
+import SuanpanWire
 
 /// The file of the next segment. The log creates this file in advance, and then fills it with zeros.
 ///

@@ -1,5 +1,6 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// The last 64 bytes of a sealed segment. The record headers of the whole segment are right before the footer.
 struct TableFooter {
@@ -19,7 +20,7 @@ struct TableFooter {
     func encode(into writer: inout WireWriter) {
         let start = writer.count
         writer.u64(Layout.tableMagic)
-        writer.u32(NodeLog.formatVersion)
+        writer.u32(Layout.formatVersion)
         writer.u32(UInt32(recordCount))
         writer.cluster(cluster)
         writer.u64(segment)

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Consecutive readable entries of a shard that are in the same segment.
 struct Extent: Hashable {

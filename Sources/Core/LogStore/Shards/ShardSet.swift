@@ -1,5 +1,6 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// A set of shards in 40 bytes.
 struct ShardSet: Sendable {

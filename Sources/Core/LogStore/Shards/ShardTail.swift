@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 
 /// The start of a shard's log. The log begins after the entry at `index`. `membership` is the membership after this
 /// entry.

@@ -1,5 +1,6 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanRaft
 
 extension NodeLog {
     /// Stages entries of a shard, which must follow the shard's last entry without a gap.

@@ -1,5 +1,6 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 extension NodeLog {
     /// Closes a write batch with the staged records, and emits the batch's write and sync. If two batches are already

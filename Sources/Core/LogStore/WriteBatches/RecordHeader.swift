@@ -1,6 +1,7 @@
-import ClearingModel
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanRaft
+import SuanpanWire
 
 /// What a record says. The log contains the raw values, so they never change.
 enum RecordKind: UInt8 {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
 
 /// A record that is not in a batch yet.
 struct StagedRecord {

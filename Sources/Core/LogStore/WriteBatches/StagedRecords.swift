@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 
 /// Records that are not in a batch yet, in the order of their appends.
 struct StagedRecords {

@@ -1,4 +1,5 @@
-import Wire
+import SuanpanFileFormats
+import SuanpanWire
 
 /// The 192 bytes at the start of every write batch.
 struct WriteBatchHeader {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Numbers the write batches of this generation, and tracks which batches are durable.
 struct WriteBatchesInFlight {

@@ -1,8 +1,8 @@
-import ClearingModel
-import Reports
-import Settlement
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanReports
+import SuanpanSettlement
+import SuanpanText
+import SuanpanWire
 
 extension ClearingSnapshot {
     /// The windows and the largest participants, without a heading. Each currency has its own tables and scales.

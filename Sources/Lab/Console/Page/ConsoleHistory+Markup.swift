@@ -1,4 +1,4 @@
-import Reports
+import SuanpanReports
 
 extension ConsoleHistory {
     /// More would not be readable.

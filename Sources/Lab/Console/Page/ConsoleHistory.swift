@@ -1,6 +1,6 @@
 import Foundation
-import LocalCluster
-import Wire
+import SuanpanLocalCluster
+import SuanpanWire
 
 /// What the cluster has done in the last ten minutes, for the charts of the console. It is only in memory.
 ///

@@ -1,7 +1,7 @@
-import ClearingModel
-import LocalCluster
-import Reports
-import Workload
+import SuanpanClearingModel
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanWorkload
 
 /// What the console has seen, and the parts of the page that show it.
 package struct ConsoleState: Sendable {

@@ -1,8 +1,8 @@
-import ClearingModel
-import LocalCluster
-import Reports
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanText
 
 /// The latest events. The console finds most of them by comparing a poll with the one before it.
 struct EventList: Sendable {

@@ -1,5 +1,5 @@
-import LocalCluster
-import Reports
+import SuanpanLocalCluster
+import SuanpanReports
 
 /// The red bar: the injected faults, and the buttons that heal them. Empty if there are none.
 struct FaultBar {

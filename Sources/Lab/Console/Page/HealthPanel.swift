@@ -1,7 +1,7 @@
-import ClearingModel
-import LocalCluster
-import Reports
-import Wire
+import SuanpanClearingModel
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanWire
 
 /// The top of the page: the payments, the state of the cluster, and the ledger checks.
 struct HealthPanel {

@@ -1,4 +1,4 @@
-import Wire
+import SuanpanWire
 
 typealias LatencyHistogram = NodeStatus.Speed.Times
 

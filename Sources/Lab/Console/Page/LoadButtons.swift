@@ -1,5 +1,5 @@
-import Reports
-import Workload
+import SuanpanReports
+import SuanpanWorkload
 
 /// The buttons that start and stop a load, and send one payment.
 struct LoadButtons {

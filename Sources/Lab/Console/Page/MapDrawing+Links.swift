@@ -1,6 +1,6 @@
-import LocalCluster
-import Reports
-import Wire
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanWire
 
 extension MapDrawing {
     /// The lines of more cities would hide the texts.

@@ -1,7 +1,7 @@
-import LocalCluster
-import Reports
-import Text
-import Wire
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanText
+import SuanpanWire
 
 /// The cities, their nodes, and the links between them, as a drawing. A click on a part of it opens the dialog with the
 /// faults that fit.

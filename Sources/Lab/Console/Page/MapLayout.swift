@@ -1,5 +1,5 @@
 import Glibc
-import LocalCluster
+import SuanpanLocalCluster
 
 /// Where cities and nodes stand on the map. Cities stand on a ring, the data centres of a city side by side, and their
 /// nodes in rows.

@@ -1,7 +1,7 @@
-import ClearingModel
-import LocalCluster
-import Reports
-import Text
+import SuanpanClearingModel
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanText
 
 /// The moves of replicas, why they wait, and the buttons that add, decommission and rebalance nodes.
 struct MovePanel {

@@ -1,8 +1,8 @@
-import ClearingModel
-import Reports
-import Text
-import Wire
-import Workload
+import SuanpanClearingModel
+import SuanpanReports
+import SuanpanText
+import SuanpanWire
+import SuanpanWorkload
 
 /// What a sample of the notifications shows: the latest payments, and how the banks respond.
 ///

@@ -1,6 +1,6 @@
-import ClearingModel
-import LocalCluster
-import Reports
+import SuanpanClearingModel
+import SuanpanLocalCluster
+import SuanpanReports
 
 /// A row for each shard, and a column for each node: who leads, who follows, and whose replica is not voting.
 struct ShardTable {

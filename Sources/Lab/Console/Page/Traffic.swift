@@ -1,7 +1,7 @@
-import ClearingModel
-import LocalCluster
-import Reports
-import Text
+import SuanpanClearingModel
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanText
 
 /// What the nodes have counted lately: the outcomes of all payments, and what each node uses.
 struct Traffic: Sendable {

@@ -1,5 +1,5 @@
-import LocalCluster
-import Reports
+import SuanpanLocalCluster
+import SuanpanReports
 
 extension Workspace {
     /// A text that may end with a command. People can copy the command as it stands: it names the workspace.

@@ -1,5 +1,5 @@
-import HTTP
 import NIOHTTP1
+import SuanpanHTTP
 
 /// Lets only the user in.
 ///

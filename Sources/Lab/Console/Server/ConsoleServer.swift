@@ -1,10 +1,10 @@
 import Glibc
-import HTTP
-import LocalCluster
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import Text
+import SuanpanHTTP
+import SuanpanLocalCluster
+import SuanpanText
 
 /// The limits and intervals of the console's server.
 package struct ConsoleLimits: Sendable {

@@ -1,14 +1,14 @@
-import ClearingModel
-import Configuration
-import Embedded
-import Faults
-import HTTP
-import LocalCluster
 import NIOCore
 import NIOHTTP1
-import Reports
-import Text
-import Workload
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanEmbedded
+import SuanpanFaults
+import SuanpanHTTP
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanText
+import SuanpanWorkload
 
 /// What a request wants. docs/internals/decisions/0016-console.md explains the list.
 enum ConsoleRoute: Sendable {

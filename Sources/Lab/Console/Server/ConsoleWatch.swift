@@ -1,10 +1,10 @@
-import HTTP
-import LocalCluster
-import Reports
 import SuanpanClient
-import Text
-import Wire
-import Workload
+import SuanpanHTTP
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanText
+import SuanpanWire
+import SuanpanWorkload
 
 /// Polls the cluster, and sends the readers of `/events` what has changed. Without a reader, it asks the cluster
 /// nothing.

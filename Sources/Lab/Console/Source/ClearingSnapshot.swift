@@ -1,8 +1,8 @@
-import ClearingModel
-import LocalCluster
-import Settlement
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
+import SuanpanLocalCluster
+import SuanpanSettlement
+import SuanpanWire
 
 /// The settlement windows and the largest participants. All amounts are minor units, each with its currency.
 package struct ClearingSnapshot: Sendable {

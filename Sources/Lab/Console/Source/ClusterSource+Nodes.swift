@@ -1,7 +1,7 @@
-import ClearingModel
-import Growth
-import LocalCluster
-import Text
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanLocalCluster
+import SuanpanText
 
 /// Changes the map.
 extension ClusterSource {

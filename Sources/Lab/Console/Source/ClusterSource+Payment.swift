@@ -1,10 +1,10 @@
-import ClearingModel
-import Client
-import CommandSupport
-import LocalCluster
-import Reports
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanCommandSupport
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanText
+import SuanpanWire
 
 /// The trace of one payment: what 'suanpan payment' says, and what the nodes know besides.
 extension ClusterSource {

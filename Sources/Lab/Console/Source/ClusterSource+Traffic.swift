@@ -1,9 +1,9 @@
-import ClearingModel
-import Client
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
-import Workload
+import SuanpanClientCore
+import SuanpanLocalCluster
+import SuanpanWire
+import SuanpanWorkload
 
 /// Watches payments, and sends some.
 extension ClusterSource {

@@ -1,8 +1,8 @@
-import ClearingModel
-import Faults
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Workload
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanWorkload
 
 /// The cluster of a workspace, behind its console. A call that fails changes nothing for the next one.
 ///

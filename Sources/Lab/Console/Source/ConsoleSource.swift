@@ -1,9 +1,9 @@
-import ClearingModel
-import Faults
-import LocalCluster
-import Reports
-import Wire
-import Workload
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanWire
+import SuanpanWorkload
 
 /// The cluster behind a console: what the console shows, and what its buttons do. `ClusterSource` is the real one.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What the console takes from the metrics of a node. The counters begin with the node's process.
 package struct NodeMeters: Sendable {

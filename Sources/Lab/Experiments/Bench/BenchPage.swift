@@ -1,4 +1,4 @@
-import Reports
+import SuanpanReports
 
 /// Results of `suanpan bench` on one page: one HTML file, for people.
 package enum BenchPage {

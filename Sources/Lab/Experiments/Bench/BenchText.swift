@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// The results of the benchmark, for a terminal.
 package enum BenchText {

@@ -1,8 +1,8 @@
-import Faults
-import LocalCluster
 import ServiceLifecycle
-import Text
-import Workload
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWorkload
 
 /// Runs the cases of the benchmark. A case is a scenario, and gets a cluster of its own.
 package struct Benchmark: Sendable {

@@ -1,5 +1,5 @@
 import Glibc
-import LocalCluster
+import SuanpanLocalCluster
 
 /// The file system that contains a directory.
 package struct FileSystem: Sendable {

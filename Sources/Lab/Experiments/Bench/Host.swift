@@ -1,5 +1,5 @@
 import Glibc
-import LocalCluster
+import SuanpanLocalCluster
 
 /// Describes this machine, and measures the CPU time of all its cores.
 package enum Host {

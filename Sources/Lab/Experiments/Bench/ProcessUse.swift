@@ -1,7 +1,7 @@
 import Glibc
-import LocalCluster
-import Text
-import Workload
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWorkload
 
 /// What one process has used, either since its start or between two readings.
 package struct ProcessUse: Codable, Hashable, Sendable {

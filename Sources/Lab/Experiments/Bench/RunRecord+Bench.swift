@@ -1,7 +1,7 @@
-import ClearingModel
-import Reports
-import Text
-import Workload
+import SuanpanClearingModel
+import SuanpanReports
+import SuanpanText
+import SuanpanWorkload
 
 /// The figures of the benchmark. They follow from the record alone.
 extension RunRecord {

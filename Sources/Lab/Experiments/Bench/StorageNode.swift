@@ -1,11 +1,11 @@
-import ClearingModel
 import Glibc
-import HTTP
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Wire
-import Workload
+import SuanpanHTTP
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWire
+import SuanpanWorkload
 
 /// The only node of a `StorageCase`: what the case does to it, and reads from it.
 struct StorageNode {

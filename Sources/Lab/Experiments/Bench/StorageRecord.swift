@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// What a `StorageCase` has measured, as far as it has come.
 package struct StorageRecord: Codable, Sendable {

@@ -1,8 +1,8 @@
-import ClearingModel
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Workload
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWorkload
 
 /// The steps of a `StorageCase`.
 actor StorageRun {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Settlement
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanSettlement
+import SuanpanText
+import SuanpanWire
 
 /// What a run has checked of the main path. A part without a count has not happened, and the run does not claim it.
 package struct BookCheck: Codable, Hashable, Sendable {

@@ -1,11 +1,11 @@
-import ClearingModel
-import Client
-import LocalCluster
-import Participants
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
+import SuanpanLocalCluster
+import SuanpanSimulatedBanks
+import SuanpanWire
+import SuanpanWorkload
 import Synchronization
-import Wire
-import Workload
 
 /// Keeps the subscribers' journal and the banks' books during a run, and closes the books after it.
 final class Bookkeeper: Sendable {

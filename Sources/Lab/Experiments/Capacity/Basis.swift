@@ -1,5 +1,5 @@
-import Reports
-import Text
+import SuanpanReports
+import SuanpanText
 
 /// The rates on which a forecast rests. Where the run has no exact one, a cautious one takes its place, with a remark.
 struct Basis: Sendable {

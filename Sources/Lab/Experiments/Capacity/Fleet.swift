@@ -1,5 +1,5 @@
-import ClearingModel
 import Glibc
+import SuanpanClearingModel
 
 /// What runs out first when payments grow.
 enum Resource: CaseIterable, Sendable {

@@ -1,6 +1,6 @@
-import ClearingModel
 import Glibc
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanLocalCluster
 
 /// What payments take in the logs of the nodes.
 struct Footprint {

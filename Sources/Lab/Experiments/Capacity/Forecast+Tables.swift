@@ -1,6 +1,6 @@
-import ClearingModel
-import Reports
-import Text
+import SuanpanClearingModel
+import SuanpanReports
+import SuanpanText
 
 extension Forecast {
     /// A table of the forecast, for the terminal and for the report. Its title says where the figures come from.

@@ -1,6 +1,6 @@
-import ClearingModel
-import Faults
-import Text
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanText
 
 /// What to buy, and how long it is enough. Made from a measurement and the requirements alone.
 package struct Forecast: Sendable {

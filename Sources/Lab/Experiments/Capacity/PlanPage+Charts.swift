@@ -1,5 +1,5 @@
-import Reports
-import Text
+import SuanpanReports
+import SuanpanText
 
 extension PlanPage {
     /// Latency over rate, with everything, without a machine, and without a city. The charts have the same ends.

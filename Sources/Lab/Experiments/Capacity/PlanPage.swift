@@ -1,6 +1,6 @@
-import ClearingModel
-import Reports
-import Text
+import SuanpanClearingModel
+import SuanpanReports
+import SuanpanText
 
 /// The report of `suanpan plan`: one HTML file with the advice, the forecast, every trial and the conditions.
 package enum PlanPage {

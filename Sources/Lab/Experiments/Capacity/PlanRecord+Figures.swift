@@ -1,4 +1,4 @@
-import Reports
+import SuanpanReports
 
 /// What two plans are compared by.
 extension PlanRecord {

@@ -1,4 +1,4 @@
-import Workload
+import SuanpanWorkload
 
 extension PlanRecord {
     func search(_ loss: Trial.Loss) -> Search? { searches.first { $0.loss == loss } }

@@ -1,5 +1,5 @@
-import ClearingModel
-import Workload
+import SuanpanClearingModel
+import SuanpanWorkload
 
 // What the experiments of a plan have shown. It follows from their records alone.
 

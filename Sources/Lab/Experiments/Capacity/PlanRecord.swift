@@ -1,5 +1,5 @@
-import ClearingModel
-import Workload
+import SuanpanClearingModel
+import SuanpanWorkload
 
 /// Everything that a run of `suanpan plan` has measured. Forecast and report are made from it alone, so
 /// `suanpan plan --from` can evaluate new requirements without a cluster.

@@ -1,7 +1,7 @@
-import ClearingModel
-import Faults
-import LocalCluster
-import Reports
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanReports
 
 /// Measures a cluster's capacity.
 ///

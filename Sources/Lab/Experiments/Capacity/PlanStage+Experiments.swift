@@ -1,7 +1,7 @@
-import ClearingModel
-import Faults
-import LocalCluster
-import Workload
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanWorkload
 
 /// The experiments of a plan, on the cluster as it is now.
 extension PlanStage {

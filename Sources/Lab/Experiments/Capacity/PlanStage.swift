@@ -1,9 +1,9 @@
-import ClearingModel
-import Faults
-import LocalCluster
 import ServiceLifecycle
-import Text
-import Workload
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWorkload
 
 /// The testbed of a plan, and what it has lost at the moment.
 ///

@@ -1,5 +1,5 @@
-import ClearingModel
 import Glibc
+import SuanpanClearingModel
 
 /// A cluster of machines of one size.
 package struct Offer: Codable, Hashable, Sendable {

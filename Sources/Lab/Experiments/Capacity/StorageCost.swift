@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What a node needs for the payments that it keeps, in bytes (docs/internals/decisions/0034-runs.md).
 enum StorageCost {

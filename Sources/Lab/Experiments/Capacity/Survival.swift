@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension PlanRequirements.Survival {
     /// What was lost in the trials that show most about this loss.

@@ -1,5 +1,5 @@
-import Reports
-import Text
+import SuanpanReports
+import SuanpanText
 
 extension ServiceLevelObjective {
     /// How long a trial measures, in seconds. So at least 100 payments are slower than the quantile.

@@ -1,6 +1,6 @@
-import ClearingModel
-import Reports
-import Text
+import SuanpanClearingModel
+import SuanpanReports
+import SuanpanText
 
 // How figures of a plan are written.
 

@@ -1,10 +1,10 @@
-import Faults
 import Glibc
-import LocalCluster
 import ServiceLifecycle
 import SuanpanClient
-import Text
-import Workload
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWorkload
 
 /// An experiment that keeps its results in a directory.
 ///

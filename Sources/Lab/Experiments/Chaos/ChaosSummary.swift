@@ -1,6 +1,6 @@
-import Faults
-import Reports
-import Text
+import SuanpanFaults
+import SuanpanReports
+import SuanpanText
 
 /// What many runs have shown together: the result of `suanpan chaos run --count`.
 package struct ChaosSummary: Sendable {

@@ -1,5 +1,5 @@
-import Faults
-import Text
+import SuanpanFaults
+import SuanpanText
 
 extension Evaluation {
     /// A reason why a run is not valid, or an idle fault of a valid one.

@@ -1,4 +1,4 @@
-import Reports
+import SuanpanReports
 
 extension Evaluation {
     /// The result as JUnit XML, which CI systems read: one test case for each fault, and one for the ledger and

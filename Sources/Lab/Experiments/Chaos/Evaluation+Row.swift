@@ -1,4 +1,4 @@
-import Faults
+import SuanpanFaults
 
 extension Evaluation {
     /// What one fault has done to the payments.

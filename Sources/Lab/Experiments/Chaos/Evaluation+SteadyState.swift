@@ -1,5 +1,5 @@
-import Text
-import Workload
+import SuanpanText
+import SuanpanWorkload
 
 extension Evaluation {
     /// Finds the seconds in which payments are as fast as in the baseline. Such a second may begin with

@@ -1,7 +1,7 @@
-import ClearingModel
-import LocalCluster
-import Reports
-import Text
+import SuanpanClearingModel
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanText
 
 extension Evaluation {
     /// One row for each fault. A long name takes several lines, and below it stands what else matters.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 extension Evaluation {
     /// What a person reads after the run. A line has fewer than 80 columns, unless a command or a path alone is longer.

@@ -1,6 +1,6 @@
-import Faults
-import Reports
-import Text
+import SuanpanFaults
+import SuanpanReports
+import SuanpanText
 
 extension ReportPage {
     /// What the verdict rests on, and what it says nothing about.

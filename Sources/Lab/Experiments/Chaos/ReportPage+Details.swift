@@ -1,5 +1,5 @@
-import Reports
-import Text
+import SuanpanReports
+import SuanpanText
 
 extension ReportPage {
     /// What a fault's row shows after a click on it. Takes about `room` bytes at most.

@@ -1,5 +1,5 @@
-import Faults
-import Reports
+import SuanpanFaults
+import SuanpanReports
 
 extension ReportPage {
     /// The table of the faults. All rows together take about `room` bytes.

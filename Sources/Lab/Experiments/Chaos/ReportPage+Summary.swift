@@ -1,6 +1,6 @@
-import ClearingModel
-import Reports
-import Text
+import SuanpanClearingModel
+import SuanpanReports
+import SuanpanText
 
 extension ReportPage {
     /// The first screen: the verdict, and how to repeat the run.

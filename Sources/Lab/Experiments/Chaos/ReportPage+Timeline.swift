@@ -1,5 +1,5 @@
-import Reports
-import Workload
+import SuanpanReports
+import SuanpanWorkload
 
 extension ReportPage {
     /// The ends of the axes. The charts of runs with the same frame can be compared.

@@ -1,4 +1,4 @@
-import Reports
+import SuanpanReports
 
 /// The report of a run: one HTML file, for people. Its parts, in the order of the page:
 ///

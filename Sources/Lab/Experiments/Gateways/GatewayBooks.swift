@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// What the banks behind the gateways have seen in a run, and what the ledger has.
 package struct GatewayBooks: Sendable {

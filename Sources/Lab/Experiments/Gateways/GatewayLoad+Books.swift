@@ -1,9 +1,9 @@
-import ClearingModel
 import Foundation
-import HTTP
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
+import SuanpanHTTP
+import SuanpanLocalCluster
+import SuanpanWire
 
 /// The end of a run.
 extension GatewayLoad {

@@ -1,11 +1,11 @@
-import ClearingModel
-import Faults
-import HTTP
-import LocalCluster
 import NIOCore
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Wire
+import SuanpanFaults
+import SuanpanHTTP
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWire
 
 /// Three banks that pay each other through the gateways. They use only HTTPS, each with its own certificate.
 ///

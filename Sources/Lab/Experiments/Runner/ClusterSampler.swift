@@ -1,4 +1,4 @@
-import LocalCluster
+import SuanpanLocalCluster
 import Synchronization
 
 /// Polls the status of the nodes. It needs a task of its own, because an unresponsive node takes 300 ms.

@@ -1,8 +1,8 @@
-import Audit
-import ClearingModel
-import LocalCluster
 import ServiceLifecycle
+import SuanpanAudit
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanLocalCluster
 
 /// What takes the place of the audit if the disks are on other machines: the cluster is queried for every payment that
 /// it has acknowledged as accepted.

@@ -1,7 +1,7 @@
-import ClearingModel
-import Faults
-import LocalCluster
-import Workload
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanWorkload
 
 /// Runs a scenario on a testbed, and records what happens. Chaos tests, the benchmark, the trials of a capacity plan
 /// and the demo are all experiments.

@@ -1,10 +1,10 @@
-import ClearingModel
-import Faults
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Wire
-import Workload
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWire
+import SuanpanWorkload
 
 /// A fault that a run has injected, and what the run knows about it.
 struct InjectedFault {

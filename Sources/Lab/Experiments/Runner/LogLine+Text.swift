@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 extension RunRecord.LogLine {
     /// Reads a line of a node's log, in either format. Returns `nil` for other

@@ -1,11 +1,11 @@
-import ClearingModel
-import Client
-import Faults
-import LocalCluster
 import ServiceLifecycle
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
-import Workload
+import SuanpanClientCore
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanWire
+import SuanpanWorkload
 
 /// Those who use the cluster beside the load: banks, the settlement agent, and subscribers. Banks and agent have
 /// processes of their own, so that their CPU time stands apart, and so that they can fail.

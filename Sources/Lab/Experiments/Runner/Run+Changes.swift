@@ -1,7 +1,7 @@
-import ClearingModel
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanLocalCluster
+import SuanpanText
 
 /// The life of a step that adds, decommissions or rebalances nodes.
 extension Run {

@@ -1,9 +1,9 @@
-import ClearingModel
-import Faults
-import Growth
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanFaults
+import SuanpanGrowth
+import SuanpanLocalCluster
+import SuanpanText
 
 /// The life of a fault: it begins, it ends, and it is over when what it has broken has caught up.
 extension Run {

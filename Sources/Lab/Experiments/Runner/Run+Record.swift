@@ -1,7 +1,7 @@
-import ClearingModel
-import LocalCluster
 import ServiceLifecycle
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanLocalCluster
 
 /// The end of a run.
 extension Run {

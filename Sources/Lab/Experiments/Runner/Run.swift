@@ -1,11 +1,11 @@
-import Admin
-import ClearingModel
-import Faults
-import LocalCluster
 import ServiceLifecycle
+import SuanpanAdmin
+import SuanpanClearingModel
 import SuanpanClient
-import Text
-import Workload
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanText
+import SuanpanWorkload
 
 /// The measurement of one experiment. One task takes all its steps, in `tick`. The load and the sampler have their own.
 final class Run {

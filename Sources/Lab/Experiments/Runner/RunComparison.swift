@@ -1,7 +1,7 @@
-import ClearingModel
-import Faults
-import Reports
-import Text
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanReports
+import SuanpanText
 
 /// Compares the runs of two files, figure by figure. If a file has several runs, those with the same name are compared.
 package struct RunComparison: Sendable {

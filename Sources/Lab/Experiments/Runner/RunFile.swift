@@ -1,5 +1,5 @@
-import LocalCluster
-import Text
+import SuanpanLocalCluster
+import SuanpanText
 
 /// The file in which runs are kept: `run.json` of a chaos run, the cases that `suanpan bench --json` prints, or a plan.
 package struct RunFile: Codable, Sendable {

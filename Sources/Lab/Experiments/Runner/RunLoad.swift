@@ -1,10 +1,10 @@
-import ClearingModel
-import Faults
-import LocalCluster
 import ServiceLifecycle
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanWorkload
 import Synchronization
-import Workload
 
 /// Counts seconds from the beginning of the measurement.
 struct RunClock: Sendable {

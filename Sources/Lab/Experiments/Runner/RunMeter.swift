@@ -1,5 +1,5 @@
-import ClearingModel
-import LocalCluster
+import SuanpanClearingModel
+import SuanpanLocalCluster
 
 /// Measures what the processes of a testbed, this process and the whole machine use.
 struct RunMeter {

@@ -1,5 +1,5 @@
-import Reports
-import Text
+import SuanpanReports
+import SuanpanText
 
 /// A number by which runs are compared.
 package struct RunFigure: Sendable {

@@ -1,6 +1,6 @@
-import Audit
-import Faults
-import Workload
+import SuanpanAudit
+import SuanpanFaults
+import SuanpanWorkload
 
 /// Everything that an experiment has measured. Verdict, figures and reports follow from it alone, so a run can be
 /// evaluated again without its cluster.
@@ -22,7 +22,7 @@ package struct RunRecord: Codable, Sendable {
     package struct Fault: Codable, Hashable, Sendable {
         /// The number of the step in the scenario.
         package var number: Int
-        package var kind: Faults.Fault.Kind
+        package var kind: SuanpanFaults.Fault.Kind
         /// For people, with the nodes that were meant at the moment: `kill of node 3, which led 4`.
         package var text: String
         /// How it was injected: `signal`, `link gate`, `disk gate` …
@@ -41,7 +41,7 @@ package struct RunRecord: Codable, Sendable {
         package var shards: [Outage] = []
 
         package init(
-            number: Int, kind: Faults.Fault.Kind, text: String, mechanism: String, nodes: [UInt32], begin: Double
+            number: Int, kind: SuanpanFaults.Fault.Kind, text: String, mechanism: String, nodes: [UInt32], begin: Double
         ) {
             self.number = number
             self.kind = kind

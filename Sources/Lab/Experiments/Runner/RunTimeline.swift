@@ -1,4 +1,4 @@
-import Faults
+import SuanpanFaults
 
 /// Says which step of a scenario begins or ends next. It has no clock: all times come in, in seconds from the beginning
 /// of the load.

@@ -1,11 +1,10 @@
-import Admin
-import ClearingModel
-import Faults
-import LocalCluster
-import Participants
+import SuanpanAdmin
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanText
 import Synchronization
-import Text
 
 /// A step that adds, decommissions or rebalances nodes, or that recovers from a loss. It has a task of its own, so
 /// faults go on meanwhile.

@@ -1,5 +1,5 @@
-import Embedded
-import Faults
+import SuanpanEmbedded
+import SuanpanFaults
 
 extension Scenario {
     /// The chaos scenarios that are compiled into the program.

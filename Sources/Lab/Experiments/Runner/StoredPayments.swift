@@ -1,7 +1,7 @@
-import ClearingModel
-import LocalCluster
+import SuanpanClearingModel
 import SuanpanClient
-import Workload
+import SuanpanLocalCluster
+import SuanpanWorkload
 
 /// The payments that a cluster gets before its load, and the first answers to a sample of them.
 struct StoredPayments {

@@ -1,9 +1,9 @@
-import ClearingModel
-import Configuration
-import Faults
 import Glibc
-import LocalCluster
 import ServiceLifecycle
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanFaults
+import SuanpanLocalCluster
 
 /// The cluster on which experiments run, one after the other: a new one with its own supervisor, or one that runs
 /// already. The processes of a new one end with this process, whatever happens to it.

@@ -1,9 +1,9 @@
-import Audit
-import ClearingModel
-import FX
-import LocalCluster
+import SuanpanAudit
+import SuanpanClearingModel
 import SuanpanClient
-import Workload
+import SuanpanFX
+import SuanpanLocalCluster
+import SuanpanWorkload
 
 /// What a load and an audit need to know about a cluster.
 extension Workspace {

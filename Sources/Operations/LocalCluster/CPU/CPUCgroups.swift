@@ -1,5 +1,5 @@
-import ClearingModel
 import Glibc
+import SuanpanClearingModel
 
 /// The control groups of the kernel that limit CPU time (cgroups(7)). There are two versions of them.
 ///

@@ -1,5 +1,5 @@
-import ClearingModel
 import Glibc
+import SuanpanClearingModel
 import Subprocess
 
 /// The CPU limits of a supervisor's nodes. Each node has a fixed share, so the others do not profit when one is dead.

@@ -1,7 +1,7 @@
-import ClearingModel
-import Configuration
 import Glibc
-import Wire
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanWire
 
 /// Changes certificates while the cluster runs. After each change, the nodes reload their files.
 package struct CertificateChanges: Sendable {

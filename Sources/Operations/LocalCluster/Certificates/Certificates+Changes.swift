@@ -1,7 +1,7 @@
-import ClearingModel
-import TLS
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanTLS
+import SuanpanText
+import SuanpanWire
 
 /// Lists certificates, and replaces them. These functions only read and write files: the nodes know nothing of a change
 /// until they reload their files.

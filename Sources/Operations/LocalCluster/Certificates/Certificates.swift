@@ -1,7 +1,7 @@
-import ClearingModel
+import SuanpanClearingModel
 import SuanpanClient
-import TLS
-import Text
+import SuanpanTLS
+import SuanpanText
 
 /// The certificates of a local cluster: `ca.pem`, `node-N.pem`, `participant-N.pem`, `operator.pem`, `regulator.pem`,
 /// `backup.pem`, each with its `.key` (mode 0600), and `revoked.pem` with the revocation lists. `former-NAME` has the

@@ -1,5 +1,5 @@
 import Glibc
-import TLS
+import SuanpanDigests
 
 extension Certificates {
     /// The file of the `AccountKey`. It belongs to no certificate, so a new authority leaves it alone.

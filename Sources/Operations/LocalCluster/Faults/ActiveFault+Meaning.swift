@@ -1,6 +1,6 @@
-import ClearingModel
-import Faults
-import Wire
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanWire
 
 extension ActiveFault {
     /// Resolves a fault at this moment: which nodes it affects, and what each node has to do. Injects nothing.

@@ -1,6 +1,6 @@
-import ClearingModel
-import Faults
-import Wire
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanWire
 
 /// An injected fault that has not ended. It says what the supervisor does to begin it, and to end it.
 package struct ActiveFault: Codable, Hashable, Sendable {

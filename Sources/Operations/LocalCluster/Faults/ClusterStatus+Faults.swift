@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 extension ClusterStatus {
     /// Whether these nodes run, and have caught up with their shards.

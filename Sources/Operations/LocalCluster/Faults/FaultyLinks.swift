@@ -1,6 +1,6 @@
-import ClearingModel
-import Faults
-import Wire
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanWire
 
 /// The links that a fault affects at the moment.
 struct FaultyLinks {

@@ -1,4 +1,4 @@
-import Wire
+import SuanpanWire
 
 /// Several faults at the same time: the worst of each value applies, and clock skews add up.
 extension NodeFaults {

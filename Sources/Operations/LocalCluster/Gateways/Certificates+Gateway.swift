@@ -1,6 +1,6 @@
-import ClearingModel
-import Configuration
-import TLS
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanTLS
 
 /// The certificates of the gateways, and the files of their callers.
 ///

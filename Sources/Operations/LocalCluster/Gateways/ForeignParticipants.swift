@@ -1,6 +1,6 @@
-import ClearingModel
-import FX
-import Wire
+import SuanpanClearingModel
+import SuanpanFX
+import SuanpanWire
 
 /// Those who pay from abroad in a new cluster with gateways. Their ids follow those of the two gateway banks.
 package struct ForeignParticipants: Codable, Hashable, Sendable {

@@ -1,6 +1,6 @@
-import Configuration
 import Glibc
-import Text
+import SuanpanConfiguration
+import SuanpanText
 
 /// What a running gateway says about itself. Commands find it there, whoever has started the gateway.
 package struct RunningGateway: Codable, Sendable {

@@ -1,6 +1,6 @@
-import ClearingModel
 import Glibc
-import TLS
+import SuanpanClearingModel
+import SuanpanTLS
 
 /// The card link and the simulated issuer of a local cluster.
 extension Workspace {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Configuration
 import Glibc
+import SuanpanClearingModel
+import SuanpanConfiguration
 import Synchronization
 
 /// `gateway.yaml`, and the data of the gateways.

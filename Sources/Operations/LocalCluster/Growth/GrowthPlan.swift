@@ -1,7 +1,7 @@
-import ClearingModel
-import Growth
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanText
+import SuanpanWire
 
 /// A node that an operator wants. `MapEditor.plan` chooses what is `nil`.
 package struct NewNode: Codable, Hashable, Sendable {

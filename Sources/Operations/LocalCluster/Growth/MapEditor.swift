@@ -1,8 +1,8 @@
-import ClearingModel
 import Glibc
-import Growth
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
+import SuanpanGrowth
+import SuanpanWire
 
 /// Adds nodes, decommissions them, and rebalances: for commands, the console and experiments.
 ///

@@ -1,5 +1,5 @@
-import ClearingModel
-import Configuration
+import SuanpanClearingModel
+import SuanpanConfiguration
 
 extension Workspace {
     /// Makes `topology.yaml` and `cluster.json` name the nodes and placements of a map, unless they have seen a newer one.

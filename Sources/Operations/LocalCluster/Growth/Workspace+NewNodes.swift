@@ -1,6 +1,6 @@
-import ClearingModel
-import Configuration
 import Glibc
+import SuanpanClearingModel
+import SuanpanConfiguration
 
 /// The ids, sites, addresses and files of nodes that are added to a cluster.
 extension Workspace {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanText
+import SuanpanWire
 
 /// Whether a cluster can lose another node, and what to do if not.
 package struct ClusterHealth: Hashable, Sendable {

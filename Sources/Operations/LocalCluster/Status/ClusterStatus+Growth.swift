@@ -1,7 +1,7 @@
-import ClearingModel
-import Growth
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanText
+import SuanpanWire
 
 extension ClusterStatus {
     /// Whether a handover or a move may be all that is wrong.

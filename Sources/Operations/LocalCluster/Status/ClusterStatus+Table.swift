@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 extension ClusterStatus {
     /// The health, the nodes, the shards, their moves, the banks and the gateways. They fit 80 columns.

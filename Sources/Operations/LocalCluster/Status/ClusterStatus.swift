@@ -1,6 +1,6 @@
-import ClearingModel
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
+import SuanpanWire
 
 /// The state of the whole cluster at one moment, from the reports of its nodes. Scripts may rely on its JSON.
 package struct ClusterStatus: Codable, Hashable, Sendable {

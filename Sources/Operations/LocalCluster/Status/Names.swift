@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension [NodeID] {
     /// For a sentence: `node 3`, or `nodes 1, 2`.

@@ -1,8 +1,8 @@
-import ClearingModel
 import NIOCore
 import NIOPosix
-import TLS
-import Wire
+import SuanpanClearingModel
+import SuanpanTLS
+import SuanpanWire
 
 /// Why a request to one node has no reply.
 package enum NodeError: Error, Hashable, Sendable, CustomStringConvertible {

@@ -1,7 +1,7 @@
-import ClearingModel
 import Glibc
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanText
+import SuanpanWire
 
 /// The logs of several nodes and gateways as one text, in the order of time.
 ///

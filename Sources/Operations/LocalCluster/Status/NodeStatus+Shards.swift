@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 extension [NodeStatus] {
     /// Credits between shards that have stopped, ascending by shards. Only the leaders know: another replica may have

@@ -1,8 +1,8 @@
-import ClearingModel
-import HTTP
+import SuanpanClearingModel
+import SuanpanHTTP
+import SuanpanText
+import SuanpanWire
 import Synchronization
-import Text
-import Wire
 
 /// The nodes of a cluster, as its operator reaches them from any machine: over TLS, at the addresses of the map.
 package struct Nodes: Sendable {

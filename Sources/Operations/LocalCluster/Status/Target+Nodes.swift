@@ -1,6 +1,6 @@
-import ClearingModel
-import Configuration
-import Faults
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanFaults
 
 extension Target {
     /// The nodes that the target means now. The list is never empty.

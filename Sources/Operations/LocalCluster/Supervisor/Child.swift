@@ -1,5 +1,5 @@
-import ClearingModel
 import Glibc
+import SuanpanClearingModel
 
 /// A program that a supervisor runs in a process of its own. Every child is a `suanpan` command.
 package struct Child: Codable, Hashable, Sendable {

@@ -1,11 +1,11 @@
-import CPlatform
-import ClearingModel
+import CSuanpanPlatform
 import Glibc
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanText
 import Subprocess
 import Synchronization
 import SystemPackage
-import Text
 
 /// Starts, signals and reaps the children. No other code sends a signal to a process of the cluster.
 extension Supervisor {

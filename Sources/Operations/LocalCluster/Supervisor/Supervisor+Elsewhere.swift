@@ -1,5 +1,5 @@
-import ClearingModel
-import Faults
+import SuanpanClearingModel
+import SuanpanFaults
 
 /// A supervisor for a cluster whose nodes run elsewhere. It starts no node. It keeps faults and simulated banks for as
 /// long as the command that needs them runs.

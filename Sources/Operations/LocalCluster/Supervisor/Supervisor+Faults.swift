@@ -1,8 +1,8 @@
-import CPlatform
-import ClearingModel
-import Faults
+import CSuanpanPlatform
 import Glibc
-import Wire
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanWire
 
 /// Injects faults, and heals them. The supervisor knows no kinds of faults: it does what an `ActiveFault` says.
 extension Supervisor {

@@ -1,7 +1,7 @@
-import ClearingModel
 import Glibc
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanText
+import SuanpanWire
 
 /// Network, disk and clock faults, which nodes inject into themselves. Their `node.yaml` must allow it.
 extension Supervisor {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// A rolling restart: nodes restart one at a time, so that a shard is interrupted only for as long as an election
 /// takes. That also holds for several restarts at once.

@@ -1,8 +1,8 @@
-import ClearingModel
 import FoundationEssentials
 import Glibc
+import SuanpanClearingModel
+import SuanpanWire
 import Synchronization
-import Wire
 
 /// Owns the processes and the faults of one local cluster (docs/internals/decisions/0023-supervisor.md).
 ///

@@ -1,6 +1,6 @@
-import ClearingModel
-import Faults
 import Foundation
+import SuanpanClearingModel
+import SuanpanFaults
 
 /// Sends requests to the supervisor of a workspace, whether it is in this process or in another one.
 ///

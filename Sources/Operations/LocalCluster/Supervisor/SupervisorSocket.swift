@@ -1,7 +1,7 @@
-import ClearingModel
-import Faults
 import Glibc
-import Text
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanText
 
 /// What a command can ask of a supervisor. `SupervisorClient` explains each request.
 enum SupervisorRequest: Codable, Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Configuration
+import SuanpanClearingModel
+import SuanpanConfiguration
 
 /// The content of `DIR/cluster.json`: what must be known about a cluster also while it does not run. Mode 0600.
 package struct ClusterState: Codable, Hashable, Sendable {

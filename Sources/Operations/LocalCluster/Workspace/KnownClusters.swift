@@ -1,5 +1,5 @@
-import ClearingModel
 import Glibc
+import SuanpanClearingModel
 
 /// The clusters that the user has made or started on this machine.
 ///

@@ -1,6 +1,6 @@
-import ClearingModel
-import Configuration
-import Text
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanText
 
 /// The settings for a new cluster.
 package struct NewCluster: Sendable {

@@ -1,5 +1,5 @@
-import Configuration
 import Glibc
+import SuanpanConfiguration
 import Synchronization
 
 /// Tests ports.

@@ -1,6 +1,6 @@
 import Glibc
-import Settlement
-import Text
+import SuanpanSettlement
+import SuanpanText
 
 /// The simulated central bank is a file, and no process. Whoever asks locks the file, changes the books, and writes
 /// them before it goes on. A slow bank is a pause afterwards, and a lost reply is one that the caller does not look

@@ -1,6 +1,6 @@
-import ClearingModel
-import Configuration
 import Glibc
+import SuanpanClearingModel
+import SuanpanConfiguration
 
 /// What is checked before the first process starts, so that the user does not wait for nodes that cannot work.
 extension Workspace {

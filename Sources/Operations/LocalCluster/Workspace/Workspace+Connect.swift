@@ -1,9 +1,9 @@
-import ClearingModel
-import Configuration
 import Glibc
-import TLS
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanTLS
+import SuanpanText
+import SuanpanWire
 
 /// The address of some node of a cluster, from which a tool learns all others.
 package struct Seed: Codable, Hashable, Sendable, CustomStringConvertible {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Configuration
 import Glibc
-import Text
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanText
 
 /// Creates and removes the files of a cluster.
 extension Workspace {

@@ -1,7 +1,7 @@
-import ClearingModel
-import LogStore
+import SuanpanClearingModel
 import SuanpanClient
-import Wire
+import SuanpanFileFormats
+import SuanpanWire
 
 /// Disks that are empty, useless, or given up. A node on an empty disk just starts, and its shards refill it.
 extension Workspace {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Growth
-import Wire
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanWire
 
 /// Founds the cluster, once in its life. If it were founded again after the loss of all disks, old payment ids would
 /// get new decisions.

@@ -1,8 +1,8 @@
-import ClearingModel
-import Configuration
-import LogStore
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanFileFormats
+import SuanpanText
+import SuanpanWire
 
 /// The addresses and ports of a cluster that exists already. While it is stopped, `topology.yaml` may change them.
 extension Workspace {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 extension Workspace {
     /// Queries every node that runs. This is cheap enough for a wait.

@@ -1,7 +1,7 @@
-import ClearingModel
-import Configuration
 import Glibc
-import Text
+import SuanpanClearingModel
+import SuanpanConfiguration
+import SuanpanText
 
 /// The workspace of one local cluster: its folder, with the names of its files. docs/reference/files.md says what
 /// is in each.

@@ -1,6 +1,6 @@
-import ClearingModel
-import ISO20022
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanISO20022
 
 /// The directory's profiles. A BIC or member id never moves to another participant, so an old copy pays nobody wrong.
 /// Only what a copy lacks may have changed.

@@ -1,9 +1,9 @@
-import ClearingModel
-import GatewayModel
-import HTTP
-import ISO20022
 import NIOCore
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanGatewayModel
+import SuanpanHTTP
+import SuanpanISO20022
 
 extension PaymentID {
     /// A TxId or RtrId may have any characters. One that is no reference gets a reference that stands for it.

@@ -1,8 +1,8 @@
-import ClearingModel
-import GatewayModel
-import HTTP
-import ISO20022
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanGatewayModel
+import SuanpanHTTP
+import SuanpanISO20022
 
 /// What the gateway refuses by itself is an admi.002: this message has paid nothing, though an earlier one may have.
 /// Only a final outcome is RJCT.

@@ -1,9 +1,9 @@
-import ClearingModel
-import GatewayModel
-import GatewayStore
-import ISO20022
+import SuanpanClearingModel
 import SuanpanClient
-import TLS
+import SuanpanDigests
+import SuanpanGatewayModel
+import SuanpanGatewayStore
+import SuanpanISO20022
 
 /// Finds the payment that a pacs.002, pacs.004 or pacs.028 means. They seldom have its agents and its date.
 extension Gateway {

@@ -1,9 +1,9 @@
-import ClearingModel
-import GatewayModel
-import GatewayStore
-import HTTP
-import ISO20022
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanGatewayModel
+import SuanpanGatewayStore
+import SuanpanHTTP
+import SuanpanISO20022
 
 /// Events and statements in ISO 20022.
 extension Gateway {

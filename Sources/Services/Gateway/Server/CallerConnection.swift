@@ -1,8 +1,8 @@
-import ClearingModel
-import HTTP
 import NIOCore
 import NIOHTTP1
-import TLS
+import SuanpanClearingModel
+import SuanpanHTTP
+import SuanpanTLS
 
 /// One connection of a caller. It charges each request to the caller's quotas, and runs it in a task.
 final class CallerConnection {

@@ -1,9 +1,9 @@
-import CPlatform
-import HTTP
+import CSuanpanPlatform
 import Logging
-import Meters
 import SuanpanClient
-import Text
+import SuanpanHTTP
+import SuanpanMeters
+import SuanpanText
 
 extension GatewayListener {
     var metrics: HTTPResponse {

@@ -1,10 +1,10 @@
-import ClearingModel
-import HTTP
 import Logging
-import Meters
 import NIOCore
 import NIOHTTP1
-import TLS
+import SuanpanClearingModel
+import SuanpanHTTP
+import SuanpanMeters
+import SuanpanTLS
 
 /// The connections of a gateway's callers, and what they share. It belongs to one event loop.
 final class GatewayListener {

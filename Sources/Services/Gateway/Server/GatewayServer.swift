@@ -1,11 +1,11 @@
-import CPlatform
-import ClearingModel
-import HTTP
+import CSuanpanPlatform
 import Logging
 import NIOCore
 import NIOPosix
 import ServiceLifecycle
-import TLS
+import SuanpanClearingModel
+import SuanpanHTTP
+import SuanpanTLS
 
 /// Serves a gateway over HTTPS to holders of the cluster's certificates. Its admin port has `/healthz` and `/metrics`.
 package final class GatewayServer: Sendable {

@@ -1,8 +1,8 @@
-import ClearingModel
-import GatewayModel
-import HTTP
 import NIOHTTP1
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanGatewayModel
+import SuanpanHTTP
 
 /// What a `GatewayServer` needs of a gateway. With the defaults, a test runs a server without cluster and store.
 package struct GatewayService: Sendable {

@@ -1,6 +1,6 @@
-import ClearingModel
-import HTTP
 import NIOCore
+import SuanpanClearingModel
+import SuanpanHTTP
 
 /// What a gateway allows each caller, and all callers together.
 package struct GatewayLimits: Sendable {

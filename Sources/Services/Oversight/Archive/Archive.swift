@@ -1,8 +1,8 @@
-import ClearingModel
-import Embedded
 import FoundationEssentials
 import Glibc
-import Text
+import SuanpanClearingModel
+import SuanpanEmbedded
+import SuanpanText
 
 /// The exported files, for reading. SQL sees the views of `cluster/oversight/views/duckdb.sql`. They show the windows
 /// that were complete and undamaged when this value was made.

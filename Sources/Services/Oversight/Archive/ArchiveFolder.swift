@@ -1,7 +1,7 @@
 import FoundationEssentials
 import Glibc
+import SuanpanText
 import SystemPackage
-import Text
 
 /// The files of an archive, by their paths from its folder. docs/reference/archive.md describes them.
 struct ArchiveFolder: Sendable {

@@ -1,8 +1,8 @@
-import ClearingModel
 import FoundationEssentials
 import Glibc
-import TLS
-import Text
+import SuanpanClearingModel
+import SuanpanDigests
+import SuanpanText
 
 /// The files of a complete window. It is written last, so a window is complete exactly if it has one.
 struct Manifest: Codable {

@@ -1,7 +1,7 @@
-import ClearingModel
-import TLS
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanDigests
+import SuanpanText
+import SuanpanWire
 
 extension ArchiveWriter {
     private struct Comparison: Decodable {

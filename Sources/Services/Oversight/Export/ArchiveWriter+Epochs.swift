@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanText
+import SuanpanWire
 
 extension ArchiveWriter {
     private struct LostPart: Decodable {

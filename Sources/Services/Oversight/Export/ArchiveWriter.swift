@@ -1,10 +1,11 @@
-import ClearingModel
-import Client
 import Glibc
 import NIOPosix
+import SuanpanArchiveRows
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanText
+import SuanpanWire
 import Synchronization
-import Text
-import Wire
 
 /// Writes an archive, and has its lock while it exists. After an error, make a new one: it undoes what is half done.
 ///

@@ -1,8 +1,9 @@
-import ClearingModel
-import Client
+import SuanpanArchiveRows
+import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
+import SuanpanWire
 import Synchronization
-import Wire
 
 /// Copies all outcomes of a cluster into an archive. docs/internals/decisions/0029-export.md says why it works so.
 ///

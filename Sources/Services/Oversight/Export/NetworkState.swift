@@ -1,6 +1,6 @@
-import ClearingModel
-import Text
-import Wire
+import SuanpanClearingModel
+import SuanpanText
+import SuanpanWire
 
 /// Participants, merchants and positions at one moment. They are stored with each window.
 package struct NetworkState: Sendable {

@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 /// A folder in which DuckDB writes files before they enter the archive. It is removed with this object.
 final class Staging: Sendable {

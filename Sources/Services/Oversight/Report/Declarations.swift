@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// What payment institutions say that they owe their customers: the CSV files in the archive's `declarations`.
 ///

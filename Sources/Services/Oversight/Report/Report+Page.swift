@@ -1,6 +1,6 @@
-import ClearingModel
-import Reports
-import Text
+import SuanpanClearingModel
+import SuanpanReports
+import SuanpanText
 
 extension Report {
     /// The CSV files have all rows.

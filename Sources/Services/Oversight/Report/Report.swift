@@ -1,6 +1,6 @@
-import ClearingModel
-import Embedded
-import Text
+import SuanpanClearingModel
+import SuanpanEmbedded
+import SuanpanText
 
 /// The regulator's report: one table for each SQL file in `cluster/oversight/reports`.
 package struct Report: Sendable {

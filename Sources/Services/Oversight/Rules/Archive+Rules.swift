@@ -1,4 +1,4 @@
-import Text
+import SuanpanText
 
 extension Archive {
     /// Other table functions, such as `json_execute_serialized_sql`, could write to the archive.

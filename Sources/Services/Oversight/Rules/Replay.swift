@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
 import SuanpanClient
-import Text
+import SuanpanClientCore
+import SuanpanText
 
 /// A labelled data set, as payments of a cluster. docs/reference/rules.md describes its file.
 package struct Replay: Sendable {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Embedded
-import Text
+import SuanpanClearingModel
+import SuanpanEmbedded
+import SuanpanText
 
 /// A risk rule: one SELECT that returns a row for each payment that proves an alert. See docs/reference/rules.md.
 package struct Rule: Sendable {

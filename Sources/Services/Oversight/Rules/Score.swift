@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// A row of a key file: an account that takes part in an attempt.
 package struct Label: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import Embedded
 import FoundationEssentials
+import SuanpanEmbedded
 import Subprocess
 import SystemPackage
 

@@ -1,6 +1,6 @@
-import ClearingModel
-import Embedded
-import Text
+import SuanpanClearingModel
+import SuanpanEmbedded
+import SuanpanText
 
 /// Follows stolen money first in, first out: it is in the next payments that leave an account, until they add up to it.
 ///

@@ -1,6 +1,6 @@
-import ClearingModel
 import Glibc
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// What the heads of a backup's files say (docs/reference/backup.md).
 final class BackupFolder: NumberedFiles {

@@ -1,5 +1,5 @@
-import CChecksum
-import ClearingModel
+import CSuanpanChecksum
+import SuanpanClearingModel
 
 /// Why bytes do not follow their format. The text names the field.
 struct DecodeError: Error, CustomStringConvertible {

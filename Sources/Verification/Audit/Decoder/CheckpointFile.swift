@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A checkpoint file of a node, as described by its valid header.
 struct CheckpointFile {

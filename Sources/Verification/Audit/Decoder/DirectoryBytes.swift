@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// One change of the directory: a participant, a permission, a merchant, a default, a profile, a block, or the
 /// calendar overrides.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The first 64 bytes of a data entry's payload (docs/reference/entries.md, "Header").
 struct EntryHead {

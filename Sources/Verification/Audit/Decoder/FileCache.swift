@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The files that have the entries of a node, or of a backup.
 protocol NumberedFiles {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A slot of the index, as memtables and runs have it (docs/reference/entries.md, "The index").
 struct Slot: Hashable {

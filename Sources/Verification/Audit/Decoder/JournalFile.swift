@@ -1,5 +1,5 @@
-import ClearingModel
 import Glibc
+import SuanpanClearingModel
 
 /// Reads the lines of a journal that were there when it was opened. So everything in them was committed before any log
 /// is read.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// One line of a journal: a payment of a load that has ended, or a subscriber's notification.
 struct JournalLine {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // The fixed structures in a node's data directory. They are decoded from the description in docs/reference/log.md
 // alone.

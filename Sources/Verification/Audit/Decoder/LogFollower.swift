@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The durable part of one replica's log. It follows every write and sync, or reads the files.
 ///

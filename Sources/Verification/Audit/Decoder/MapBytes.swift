@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What the audit needs of a cluster map (docs/reference/protocol.md, "The map").
 struct MapBytes {

@@ -1,5 +1,5 @@
-import ClearingModel
 import Glibc
+import SuanpanClearingModel
 
 /// Reads the data directory of one node and builds one `ReplicaLog` for each shard. When called again, it continues
 /// where it stopped.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A record in an entry, field by field (docs/reference/protocol.md, "submit"). The file of a product adds its fields.
 struct RecordBytes {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What one participant has paid and received in one window: sums in minor units, and numbers of payments.
 package struct WindowTotals: Hashable, Sendable, BitwiseCopyable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The address of one entry in a node's files. It has 24 bytes, because there may be tens of millions of entries.
 package struct EntryRef: Equatable {

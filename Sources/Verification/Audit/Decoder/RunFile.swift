@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The name of a run file (docs/reference/log.md, "Run").
 struct RunName {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Reads a file in large pieces, so that small write batches need no system call of their own.
 final class FileWindow {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension RecordBytes {
     /// Whether it is a deposit or a withdrawal.

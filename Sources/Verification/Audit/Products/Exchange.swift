@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Names who owes money after an exchange of two currencies. The shards do not know that its two payments belong
 /// together. So a debt says nothing against the cluster, and does not change the verdict.

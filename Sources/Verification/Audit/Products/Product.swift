@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // The rest of the audit knows products only through this file.
 

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension RecordBytes {
     /// Of a refund: the amount of the original, as the sender states it.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// Compares refunds with the payments that they give back. The shard that decides a refund does not know the payment,
 /// so it believes what the first refund says. Only the audit sees both, and only as long as the log has the payment.

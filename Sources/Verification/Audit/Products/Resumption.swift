@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension RecordBytes {
     /// Whether the record has nothing but the id of a note, the kind 33, and the id of another payment.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The part of a cluster's history that an audit replays. `nil` = all days, or all shards.
 package struct AuditScope: Sendable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The history of one shard in a backup: the one with the highest term (docs/reference/backup.md, "Histories").
 final class BackupLog: CommittedLog {

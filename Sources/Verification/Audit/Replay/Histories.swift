@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Finds out whether the logs of one shard belong to one history. They do not if some disks were lost or restored from
 /// an old image, and their nodes then continued without entries that others still have. In that case the history on a

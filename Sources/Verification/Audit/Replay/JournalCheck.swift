@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// Compares the journal of a load generator with the decisions of the replay.
 final class JournalCheck {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A record with the model's decision.
 package struct ReplayedRecord: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Compares a journal of subscribers with the decisions of the replay. Payer, payee and instructing participant are
 /// notified of an accepted payment, each of them once. Only the instructing participant is notified of a rejected one.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Replays all shards together in the order of ledger time. So a batch that one shard closes and another one applies
 /// can be compared soon.

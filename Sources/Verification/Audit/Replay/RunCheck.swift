@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Checks the runs of one shard on all nodes, and with them what the replay had to believe of earlier ordinals.
 final class RunCheck {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 typealias CommittedEntry = (term: Term, isData: Bool, payload: UnsafeRawBufferPointer)
 

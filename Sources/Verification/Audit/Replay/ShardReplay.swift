@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Replays the committed log of one shard with its model.
 final class ShardReplay {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The blocked accounts, in the numbered rows in which pages bring them.
 struct BlockList {

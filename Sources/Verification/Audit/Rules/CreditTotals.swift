@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What a shard has paid to each participant of another shard since the beginning, or what it has credited from there.
 struct CreditTotals: Equatable, CustomStringConvertible {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The directory as replayed from group 0. It knows every change by its version, and checks the pages that shards
 /// logged.

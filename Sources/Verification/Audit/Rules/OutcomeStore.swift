@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Provides the entries of a replay for reading them again.
 protocol EntrySource: AnyObject {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension ShardModel {
     /// Compares the first fields of a ledger's state and its reports with this model. Returns the difference; `nil` if

@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 // Epochs (docs/internals/decisions/0037-loss-epochs.md).
 

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What a replay that starts from a checkpoint knows of the slots before its start.
 struct RestoredIndex {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // Credits from other shards.
 extension ShardModel {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension ShardModel {
     /// Decides the records of an entry one after the other. Each one sees the changes of those before it.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A payment that awaits authorisation.
 struct Reservation: Equatable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // If the oldest entries are deleted, the replay starts from the state of a checkpoint (docs/reference/entries.md,
 // "State"). The audit cannot check what happened before, and the report says so.

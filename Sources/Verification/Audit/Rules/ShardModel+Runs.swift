@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension ShardModel {
     /// Reads a run, and compares it with what the replay has decided within the run's ordinals.

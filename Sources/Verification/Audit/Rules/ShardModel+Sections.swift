@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension ShardModel {
     func applySection(_ type: UInt16, _ body: UnsafeRawBufferPointer) throws(DecodeError) {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension ShardModel {
     /// Takes the open window and the last settled one from an entry's header.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The model of one clearing shard. It was written from the description in docs/reference/entries.md, "Applying an
 /// entry of a clearing shard".

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// SipHash-1-3 (Aumasson and Bernstein, 2012). Credit batches and fingerprints use it (docs/reference/entries.md).
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 extension StreamBook {
     /// The money of all shards, by window and currency. Windows that some replay does not know are left out. Windows

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// There is one book for each window and currency.
 struct BookKey: Hashable, Comparable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// A growing array with a stable address: `base` changes only when the array grows.
 final class Column<Element> {

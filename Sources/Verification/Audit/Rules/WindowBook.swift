@@ -1,5 +1,5 @@
-import ClearingModel
-import Text
+import SuanpanClearingModel
+import SuanpanText
 
 /// The settlement windows of the cluster. Compares the operations of the directory with the reports of all shards.
 ///

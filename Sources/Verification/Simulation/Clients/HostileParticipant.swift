@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// An institution with a certificate of its own that tries what it must not do.
 ///

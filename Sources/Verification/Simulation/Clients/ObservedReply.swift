@@ -1,5 +1,5 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
+import SuanpanClientCore
 
 /// The reply to one of a client's requests, for tests.
 package struct ObservedReply: Sendable {

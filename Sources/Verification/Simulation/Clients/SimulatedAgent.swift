@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
-import Settlement
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanSettlement
+import SuanpanWire
 
 /// The program of the settlement agent: it drives the real `SettlementAgent` and `CentralBank`, as `suanpan settle` and
 /// the cash commands do. It often does a step twice. It may end after each step, and stay away for many windows. Then

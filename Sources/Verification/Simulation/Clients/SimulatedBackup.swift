@@ -1,7 +1,7 @@
-import Backup
-import ClearingModel
-import Engine
-import Wire
+import SuanpanBackup
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanWire
 
 /// `suanpan backup`: it drives the real `BackupFollower`, as `BackupService` does. Now and then the process is killed,
 /// or its target is full.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
+import SuanpanClientCore
 
 /// Responds to the authorisation requests to some or all participants. How it does that changes every few seconds.
 struct SimulatedBank {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Engine
-import Wire
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanWire
 
 /// One request of a command, on a connection of its own, as `NodeProbe` sends it. A client would avoid some nodes.
 final class SimulatedCall {

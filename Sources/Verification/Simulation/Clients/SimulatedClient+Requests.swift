@@ -1,6 +1,6 @@
-import ClearingModel
-import Client
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 
 /// The requests of a simulated client, and their replies.
 extension SimulatedClient {

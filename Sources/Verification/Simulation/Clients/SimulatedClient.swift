@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
-import Engine
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanEngine
+import SuanpanWire
 
 /// One program of a participant, of a bank, of a subscriber, of the settlement agent or of the operator: the real
 /// `ClientCore` on simulated connections.
@@ -96,7 +96,7 @@ final class SimulatedClient {
             for call in taken.calls { ended(call, in: world) }
             for (_, feedEvent) in taken.feeds { received(feedEvent, in: world) }
         }
-        var sent: [(Client.ConnectionID, [UInt8])] = []
+        var sent: [(SuanpanClientCore.ConnectionID, [UInt8])] = []
         core.flush { sent.append(($0, $1)) }
         for (connection, bytes) in sent {
             guard let number = wires[Int(connection.rawValue)], let wire = world.wires[number] else { continue }
@@ -153,7 +153,7 @@ final class SimulatedClient {
     func dialled(_ connection: UInt32, _ attempt: Int, in world: World) {
         let index = Int(connection)
         guard attempts[index] == attempt, wires[index] == nil else { return }
-        let id = Client.ConnectionID(connection)
+        let id = SuanpanClientCore.ConnectionID(connection)
         let node = Int(core.node(of: id).id.rawValue) - 1
         let machine = world.machines[node]
         let place = world.machines.count + number
@@ -171,14 +171,14 @@ final class SimulatedClient {
 
     func received(_ bytes: UnsafeRawBufferPointer, on connection: UInt32, from epoch: Epoch, in world: World) {
         replyEpoch = min(replyEpoch, epoch)
-        core.received(bytes, on: Client.ConnectionID(connection), now: monotonic(world), &out)
+        core.received(bytes, on: SuanpanClientCore.ConnectionID(connection), now: monotonic(world), &out)
         scheduleIteration(in: world)
     }
 
     func closed(_ connection: UInt32, wire: Int, in world: World) {
         guard wires[Int(connection)] == wire else { return }
         wires[Int(connection)] = nil
-        core.connectionDown(Client.ConnectionID(connection), now: monotonic(world), &out)
+        core.connectionDown(SuanpanClientCore.ConnectionID(connection), now: monotonic(world), &out)
         scheduleIteration(in: world)
     }
 }

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Operators who cut off settlement windows: by hand, or by giving the cluster a schedule. They look at the state, and
 /// request the next step.

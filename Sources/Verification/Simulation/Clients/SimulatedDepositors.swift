@@ -1,5 +1,5 @@
-import ClearingModel
-import Settlement
+import SuanpanClearingModel
+import SuanpanSettlement
 
 /// The participants as customers of the central bank. They deposit and withdraw, each one transfer at a time.
 struct SimulatedDepositors {

@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
-import Growth
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanGrowth
+import SuanpanWire
 
 /// The operator who founds the cluster and edits its map. It has one request under way at a time.
 struct SimulatedMapEditor {

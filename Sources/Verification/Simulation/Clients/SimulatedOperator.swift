@@ -1,6 +1,6 @@
-import ClearingModel
-import Client
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 
 /// Simulates the operators. They fill the directory, change it while it is in use, and move leaderships.
 struct SimulatedOperator {

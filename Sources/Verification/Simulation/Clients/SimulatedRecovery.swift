@@ -1,7 +1,7 @@
-import Backup
-import ClearingModel
-import Growth
-import Wire
+import SuanpanBackup
+import SuanpanClearingModel
+import SuanpanGrowth
+import SuanpanWire
 
 /// One run of `cluster recover` or `cluster init --restore`. It drives the real steps, as `Recoverer` does.
 final class SimulatedRecovery {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Client
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 
 /// The subscription of a simulated subscriber or bank, with its cursor.
 struct SimulatedListener {
@@ -110,7 +110,7 @@ extension SimulatedClient {
         if !open.isEmpty, listener!.random.oneIn(300) {
             let index = listener!.random.pick(open)
             close(index, in: world)
-            core.connectionDown(Client.ConnectionID(UInt32(index)), now: monotonic(world), &out)
+            core.connectionDown(SuanpanClientCore.ConnectionID(UInt32(index)), now: monotonic(world), &out)
         }
         guard listener!.random.oneIn(1_500) else { return }
         restart(in: world)

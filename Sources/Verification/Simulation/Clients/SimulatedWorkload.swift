@@ -1,7 +1,7 @@
-import ClearingModel
-import Client
 import DequeModule
-import Wire
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanWire
 
 /// The last records of some sort, and some older ones.
 struct LatestRecords {

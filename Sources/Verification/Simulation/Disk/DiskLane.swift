@@ -1,5 +1,5 @@
 import DequeModule
-import LogStore
+import SuanpanLogStore
 
 /// One disk thread of a node. It performs operations in order, and reports them to the process as a real node's threads
 /// do.

@@ -1,6 +1,7 @@
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanWire
 
 /// The data directory of one simulated node, with all faults that a disk may have.
 ///

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// One file of a simulated disk. It has the contents that a process reads now, and those that remain after a power
 /// loss.

@@ -1,5 +1,5 @@
-import Audit
-import ClearingModel
+import SuanpanAudit
+import SuanpanClearingModel
 
 /// Compares every reply to a client with the committed log and with the model's decision.
 struct AcknowledgedOutcomes: Invariant {

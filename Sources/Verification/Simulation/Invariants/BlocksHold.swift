@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Compares each new payment with the operators' changes. It knows nothing of the rows and pages in which blocks reach
 /// a ledger and its model.

@@ -1,5 +1,5 @@
-import ClearingModel
-import Engine
+import SuanpanClearingModel
+import SuanpanEngine
 
 /// Every queue has a limit in `Limits`. Some limits are enforced only at certain points. For these the check allows for
 /// what may arrive in between.

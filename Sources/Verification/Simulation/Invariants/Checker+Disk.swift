@@ -1,7 +1,7 @@
-import Audit
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 // Checks what is written to the disks.
 extension Checker {

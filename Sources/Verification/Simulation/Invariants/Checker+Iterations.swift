@@ -1,7 +1,7 @@
-import ClearingModel
-import Ledger
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
 
 // Checks that run after each iteration of a node.
 extension Checker {

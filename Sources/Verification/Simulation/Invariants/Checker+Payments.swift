@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // Checks what the log has decided about payments.
 extension Checker {

@@ -1,5 +1,5 @@
-import ClearingModel
-import LogStore
+import SuanpanClearingModel
+import SuanpanFileFormats
 
 // Decides when a damaged disk is repaired, and when it counts as damaged again.
 extension Checker {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 // Checks that run once a second and at the end.
 extension Checker {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 // Checks settlement windows and the money at the central bank.
 extension Checker {

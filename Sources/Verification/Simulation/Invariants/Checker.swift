@@ -1,7 +1,7 @@
-import Audit
-import ClearingModel
-import Raft
-import Wire
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanRaft
+import SuanpanWire
 
 /// Checks every invariant of the simulated world. It checks changes after each iteration, and everything in intervals
 /// and at the end.

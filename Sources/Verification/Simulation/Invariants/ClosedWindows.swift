@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Adds up the accepted payments of each window, and compares the sums with the reports.
 struct ClosedWindows: Invariant {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Entries of earlier terms are committed only together with an entry of the leader's own term (Raft figure 8).
 struct CommitsOwnTerm: Invariant {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The reference log contains every entry as it was committed first. All later commits are compared with it.
 struct CommittedNeverChanges: Invariant {

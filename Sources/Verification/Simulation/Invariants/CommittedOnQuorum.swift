@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 
 /// Relies on what the disks have synced, and not on what a leader believes.
 struct CommittedOnQuorum: Invariant {

@@ -1,4 +1,4 @@
-import Audit
+import SuanpanAudit
 
 /// Compares the committed logs of all shards. At any moment they are a consistent cut.
 struct CreditConservation: Invariant {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Ledger
+import SuanpanClearingModel
+import SuanpanLedger
 
 /// Compares both ends of every stream of credit batches with the committed logs.
 struct CreditStreamOrder: Invariant {

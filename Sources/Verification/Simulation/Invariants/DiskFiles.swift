@@ -1,5 +1,5 @@
-import Audit
-import LogStore
+import SuanpanAudit
+import SuanpanFileFormats
 
 /// Lets the audit's readers use a simulated disk as a data directory.
 final class DiskFiles: DataFiles {

@@ -1,4 +1,4 @@
-import LogStore
+import SuanpanFileFormats
 
 /// Read-only access to a node's simulated disk. It shows what the process would read now, synced or not.
 package protocol DiskView: AnyObject {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Damage before a synced address is corruption, and never a torn tail (docs/reference/log.md, "Scanning a segment").
 struct DurableRecords: Invariant {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Relies on votes that the disks have synced, and not on what a candidate believes.
 struct ElectedByQuorum: Invariant {

@@ -1,5 +1,5 @@
-import Audit
-import ClearingModel
+import SuanpanAudit
+import SuanpanClearingModel
 
 /// Raft §5.2, figure 3. A voter that was cut off may still ask a removed replica for its vote. So the rule holds only if
 /// that replica keeps its promises.

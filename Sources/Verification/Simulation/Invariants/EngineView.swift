@@ -1,9 +1,9 @@
-import ClearingModel
-import Engine
-import Ledger
-import LogStore
-import Raft
-import Wire
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanFileFormats
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
 
 /// What the checker reads from a node's process. Usually that is an engine; tests have their own.
 package protocol EngineView: AnyObject {

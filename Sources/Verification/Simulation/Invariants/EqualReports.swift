@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Compares each report with that of the first replica that had it.
 struct EqualReports: Invariant {

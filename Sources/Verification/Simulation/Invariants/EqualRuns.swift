@@ -1,6 +1,6 @@
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// Only for this reason can any peer replace any block.
 struct EqualRuns: Invariant {

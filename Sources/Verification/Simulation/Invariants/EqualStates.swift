@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The running hash contains every decision and batch. The hash of the whole state is compared less often.
 struct EqualStates: Invariant {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Engine
-import Raft
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanRaft
 
 /// One replica of a group after a loop iteration of its node.
 struct GroupIteration {

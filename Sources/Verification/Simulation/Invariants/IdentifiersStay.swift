@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Remembers every BIC and member id in a profile that the directory has acknowledged.
 struct IdentifiersStay: Invariant {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 
 /// Checks each change of members when its leader proposes it. A learner may vote without the old entries only if the
 /// shard lacks a voter, or if the voter that goes has been silent for `deadAfter`.

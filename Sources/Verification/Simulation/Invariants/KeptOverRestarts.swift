@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Recovery must not lose anything. Repairs, truncations and cuts are judged by the log that results from them.
 struct KeptOverRestarts: Invariant {

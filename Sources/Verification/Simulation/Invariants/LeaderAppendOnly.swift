@@ -1,7 +1,7 @@
-import Audit
-import ClearingModel
-import Engine
-import Raft
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanRaft
 
 /// Raft figure 3.
 struct LeaderAppendOnly: Invariant {

@@ -1,7 +1,7 @@
-import Audit
-import ClearingModel
-import LogStore
-import Wire
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanWire
 
 /// The audit's model decides every committed record independently.
 struct LedgerModel: Invariant {

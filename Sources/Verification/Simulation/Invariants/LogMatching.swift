@@ -1,5 +1,5 @@
-import Audit
-import ClearingModel
+import SuanpanAudit
+import SuanpanClearingModel
 
 /// Raft figure 3. Every entry contains the term of the entry before it, so comparing single entries is enough.
 struct LogMatching: Invariant {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Compares the maps of all nodes. The world checks the rest of the rule in its liveness phase (World+Rest.swift).
 struct MapConverges: Invariant {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Raft
+import SuanpanClearingModel
+import SuanpanRaft
 
 /// Quorums of two consecutive memberships overlap only under these rules.
 struct MembershipSteps: Invariant {

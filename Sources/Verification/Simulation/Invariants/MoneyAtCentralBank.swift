@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Compares the books of the central bank with the committed logs.
 struct MoneyAtCentralBank: Invariant {

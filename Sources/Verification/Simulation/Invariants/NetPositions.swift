@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Multilateral netting: the net credits of a window equal its net debits.
 struct NetPositions: Invariant {

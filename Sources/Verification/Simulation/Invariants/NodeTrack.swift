@@ -1,8 +1,8 @@
-import Audit
-import ClearingModel
-import Engine
-import Ledger
-import Raft
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanLedger
+import SuanpanRaft
 
 /// What the checker knows about one node with one particular disk, including its replicas of all groups.
 final class NodeTrack {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Engine
+import SuanpanClearingModel
+import SuanpanEngine
 
 /// Terms survive a process. Commit index and applied index are checked only while it runs.
 struct NothingGoesBack: Invariant {

@@ -1,6 +1,6 @@
-import Audit
-import ClearingModel
-import Wire
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanWire
 
 /// The filter of a subscription.
 package struct FeedInterest: Sendable, CustomStringConvertible {

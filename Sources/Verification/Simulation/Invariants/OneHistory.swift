@@ -1,9 +1,9 @@
-import Audit
-import ClearingModel
-import Client
-import Engine
-import Raft
-import Wire
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanEngine
+import SuanpanRaft
+import SuanpanWire
 
 /// Knows where the history of a shard has gone back, and which committed entries were lost there.
 struct OneHistory: Invariant {

@@ -1,6 +1,6 @@
-import Audit
-import ClearingModel
-import Wire
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Compares each reply with the certificate of the client that gets it.
 struct OnlyPartiesLearn: Invariant {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Only a lower net debit cap may make the available amount of a position negative.
 struct PositionLimits: Invariant {

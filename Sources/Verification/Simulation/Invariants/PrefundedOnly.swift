@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// With rules A and B of the ledger (docs/reference/entries.md), a participant that may owe nothing cannot fail its
 /// settlement. Rule A: no credit of a later window counts early. Rule B: a withdrawal leaves enough for each window.

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The position of a record in a shard's log.
 struct LogSlot: Comparable {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// An entry as it was written to a disk.
 struct KnownEntry {

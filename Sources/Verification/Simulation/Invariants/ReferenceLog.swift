@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The log of one shard as it was committed first. All replicas must agree with it.
 struct ReferenceLog {

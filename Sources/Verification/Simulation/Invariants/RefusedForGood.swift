@@ -1,5 +1,5 @@
-import Audit
-import ClearingModel
+import SuanpanAudit
+import SuanpanClearingModel
 
 /// Compares every refusal with the log, up to the end of the run.
 struct RefusedForGood: Invariant {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// The report of a closed window, as a replica shows it.
 struct ClosedReport: Equatable {

@@ -1,5 +1,5 @@
-import Audit
-import ClearingModel
+import SuanpanAudit
+import SuanpanClearingModel
 
 /// Compares each accepted payment with the directory as its shard knew it then.
 struct RightsAtAcceptance: Invariant {

@@ -1,5 +1,5 @@
-import ClearingModel
-import LogStore
+import SuanpanClearingModel
+import SuanpanFileFormats
 
 /// Peers replace what a replica has lost by its own fault. Without this check nobody would notice.
 struct RunsComplete: Invariant {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Remembers what the settlement agent has submitted to the central bank.
 struct SettledOnce: Invariant {

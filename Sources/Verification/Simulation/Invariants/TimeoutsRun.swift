@@ -1,5 +1,5 @@
-import ClearingModel
-import Ledger
+import SuanpanClearingModel
+import SuanpanLedger
 
 /// Compares the time in which a shard's timeouts run with true time. `LedgerModel` checks that each timeout follows it.
 ///

@@ -1,4 +1,4 @@
-import Audit
+import SuanpanAudit
 
 /// Compares the votes after each iteration, and the votes that are durable on the disk.
 struct VoteOnce: Invariant {

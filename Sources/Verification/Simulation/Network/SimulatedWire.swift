@@ -1,7 +1,7 @@
-import ClearingModel
 import DequeModule
-import Engine
-import Wire
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanWire
 
 /// One TCP connection. Each direction delivers its bytes in order. Bytes can be delayed, but they are lost only if the
 /// whole connection is lost.

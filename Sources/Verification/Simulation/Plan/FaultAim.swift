@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// What a fault of a scenario targets. Faults without an aim draw this from their seed.
 package struct FaultAim: Sendable, CustomStringConvertible {

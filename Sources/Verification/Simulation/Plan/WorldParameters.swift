@@ -1,6 +1,6 @@
-import ClearingModel
-import Ledger
-import LogStore
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
 
 /// The properties of a world. They come from its seed or from the caller.
 package struct WorldParameters: Sendable {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Client
+import SuanpanClearingModel
+import SuanpanClientCore
 
 /// A wallet that has scanned the code of a bill, and has not paid yet.
 struct SimulatedScan {

@@ -1,5 +1,5 @@
-import ClearingModel
 import DequeModule
+import SuanpanClearingModel
 
 /// Payments with rules of their own: refunds, signings, payments that resume failed ones, and those of bills.
 extension SimulatedWorkload {

@@ -1,5 +1,5 @@
-import ClearingModel
 import DequeModule
+import SuanpanClearingModel
 
 extension SimulatedWorkload {
     /// Gives back an accepted payment, or a part of it. Sometimes two refunds leave at the same time.

@@ -1,5 +1,5 @@
-import ClearingModel
 import DequeModule
+import SuanpanClearingModel
 
 extension SimulatedWorkload {
     /// A note about a payment that has failed, and sometimes about one that has not. Sometimes two notes leave at the

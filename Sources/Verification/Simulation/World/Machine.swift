@@ -1,7 +1,7 @@
-import ClearingModel
-import Engine
-import LogStore
-import Wire
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanLogStore
+import SuanpanWire
 
 /// One simulated node: a process that starts and ends, a disk that stays, and two clocks.
 final class Machine {

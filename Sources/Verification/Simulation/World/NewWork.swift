@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// Payments that were sent for the first time in the liveness phase, and how many were accepted.
 package struct NewWork {

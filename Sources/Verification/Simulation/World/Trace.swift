@@ -1,6 +1,7 @@
-import LogStore
-import Text
-import Wire
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanText
+import SuanpanWire
 
 enum TraceKind: UInt8, Sendable {
     case iteration, tick, diskWrite, diskSync, diskOther, received, opened, closed, sent, clientReceived, decided,

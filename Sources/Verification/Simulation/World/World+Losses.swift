@@ -1,7 +1,7 @@
-import Backup
-import ClearingModel
-import Engine
-import Growth
+import SuanpanBackup
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanGrowth
 
 /// What the operators know and do about losses.
 struct Disaster {

@@ -1,6 +1,6 @@
-import ClearingModel
-import Engine
-import Wire
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanWire
 
 /// The connection that the second node opens to the first one. Both nodes dial, so each pair has two of these. A
 /// node dials only the nodes of its own map.

@@ -1,6 +1,7 @@
-import ClearingModel
-import Engine
-import LogStore
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanFileFormats
+import SuanpanLogStore
 
 /// The processes of the nodes: their loop iterations, their disks and how they end.
 extension World {

@@ -1,4 +1,4 @@
-import ClearingModel
+import SuanpanClearingModel
 
 /// The result of a run.
 package struct SimulationResult: Sendable {

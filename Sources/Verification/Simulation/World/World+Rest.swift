@@ -1,6 +1,6 @@
-import ClearingModel
-import Engine
-import Growth
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanGrowth
 
 /// Checks whether a cluster without faults has finished all its work.
 extension World {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Wire
+import SuanpanClearingModel
+import SuanpanWire
 
 /// Injects the faults of a scenario. They name their targets, so nothing is drawn here.
 extension World {

@@ -1,5 +1,5 @@
-import ClearingModel
-import Engine
+import SuanpanClearingModel
+import SuanpanEngine
 
 /// Simulates a whole cluster with its clients, network, disks and clocks. It runs in one thread, on simulated time, and
 /// draws all random values from one seed.

@@ -1,0 +1,7 @@
+/// What a run contains.
+public enum RunKind: UInt8, CaseIterable, Sendable {
+    /// The final slots of the transaction index.
+    case ids = 1
+    /// The rows that sum the refunds of a payment.
+    case refunds = 2
+}

@@ -1,0 +1,69 @@
+import SuanpanClearingModel
+import SuanpanText
+import SuanpanWire
+
+extension OutcomeRows {
+    private static let outcomeCodes = codes(outcomes)
+    private static let kindCodes = codes(kinds)
+
+    private static func codes(_ names: [[UInt8]]) -> [String: UInt8] {
+        Dictionary(zip(names.map { String(decoding: $0, as: UTF8.self) }, 0...UInt8.max)) { first, _ in first }
+    }
+
+    /// The inverse of `csv`. `nil` if a row has an outcome or a kind that this version does not know.
+    package static func lines(_ csv: ArraySlice<UInt8>) -> [FeedLine]? {
+        let rows = csv.split(separator: UInt8(ascii: "\n"))
+        let lines = rows.compactMap(line)
+        return lines.count == rows.count ? lines : nil
+    }
+
+    /// Reads one row. No field has a comma or a quote.
+    private static func line(_ row: ArraySlice<UInt8>) -> FeedLine? {
+        var fields = row.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)[...]
+        func text() -> String { String(decoding: fields.popFirst() ?? [], as: UTF8.self) }
+        func number<Value: FixedWidthInteger>() -> Value { Value(truncatingIfNeeded: Int64(text()) ?? 0) }
+        func id<Value: Identifier>() -> Value { Value(rawValue: number()) }
+
+        let place: (window: WindowID, shard: ShardID, index: LogIndex, slot: UInt16) = (id(), id(), id(), number())
+        var decision = Decision(
+            outcome: .accepted, status: .decided, slot: place.slot, window: place.window, index: place.index,
+            shard: place.shard, ledgerTime: id())
+        guard let outcome = outcomeCodes[text()], let kind = kindCodes["\(text()),\(text())"],
+            let side = sides.firstIndex(of: text())
+        else { return nil }
+        let currency = text()
+        var record = Instruction.queryOrVoid(
+            TransactionID(debtor: id(), instructing: id(), day: id(), sequence: number()))
+        (decision.outcomeCode, record.kindCode) = (outcome, kind)
+        record.authorisedBy = AuthorisingSide(rawValue: UInt8(side))
+        record.currency = CurrencyCode(letters: currency)?.number ?? UInt16(currency) ?? 0
+        (record.creditor, record.amount) = (id(), number())
+        (record.debtorAccount, record.creditorAccount) = (number(), number())
+        (record.merchant, record.reference, record.agreement) = (number(), number(), number())
+        (record.purpose, record.acceptBy, record.timeoutOrReason) = (number(), number(), number())
+        if record.act == .reject { record.timeoutOrReason = UInt16(outcome) }
+        let digits = fields.popFirst() ?? []
+        withUnsafeMutableBytes(of: &record.digest) { bytes in
+            for (place, digit) in digits.prefix(64).enumerated() {
+                bytes[place / 2] = bytes[place / 2] << 4 | (digit & 15 + (digit > 57 ? 9 : 0))
+            }
+        }
+
+        let related = TransactionID(text()) ?? .none
+        let own: (original: UInt64, maximum: UInt64, until: BusinessDay) = (number(), number(), id())
+        let (hold, amount, payee, provider): (UInt16, UInt64, UInt64, UInt64) = (number(), number(), number(), number())
+        switch record.kind {
+        case .refund: (record.relatedID, record.agreement) = (related, own.original)
+        case .sign:
+            record.relatedID.parties = own.maximum
+            record.relatedID.dayAndSequence = UInt64(own.until.rawValue)
+        case .note: record.relatedID = related
+        case .claim: (record.relatedID, record.purpose) = (related, hold)
+        case .payout where related != .none:
+            (record.debtorAccount, record.reference) = (related.parties, related.dayAndSequence)
+        case .gatewayPayment where amount != 0: (record.merchant, record.reference) = (payee | provider << 32, amount)
+        default: break
+        }
+        return FeedLine(decision, record)
+    }
+}

@@ -1,0 +1,12 @@
+import Ledger
+import SuanpanClient
+
+/// Each name would be ambiguous if the library exported its namesake.
+typealias Namesakes = (Limits, RareEvent, SeededRandom, Term)
+
+do {
+    _ = try await SuanpanClient.connect(to: ["localhost:1"], authority: "no.pem", certificate: "no.pem", key: "no.key")
+    fatalError("the library has connected without a certificate")
+} catch ClientError.misconfigured {
+    print("The library builds, links and runs in another package.")
+}

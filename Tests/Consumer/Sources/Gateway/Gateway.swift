@@ -1,0 +1,3 @@
+// The check only loads this target. Compiling Hummingbird would take minutes.
+import Hummingbird
+import SuanpanClient

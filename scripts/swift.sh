@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# Calls SwiftPM. Every script builds through this one, because a build with other flags would compile everything again.
+#
+#   swift.sh build OPTIONS...         builds, as in `swift.sh build --product suanpan`
+#   swift.sh test TARGETS OPTIONS...  builds only these test targets (Ledger,Wire) and what they import, and runs them;
+#                                     the options are those of scripts/run-tests.py
+#
+# SUANPAN_BUILD chooses the kind of build. Each kind has a folder of its own.
+#
+#   quick  .build/release       the default: optimises all but the cold libraries of Package.swift
+#   debug  .build/check/debug   optimises nothing, and compiles only the files that an edit affects
+#   full   .build/full/release  optimises everything, and has debug information: for `make release` and for profiles
+set -euo pipefail
+cd "$(dirname "$0")/.."
+fail() { echo "$*" | fold --spaces >&2; exit 64; }
+
+export SUANPAN_BUILD=${SUANPAN_BUILD:-quick}
+case $SUANPAN_BUILD in
+    quick) scratch=.build configuration=release information=none ;;
+    debug) scratch=.build/check configuration=debug information=none ;;
+    full) scratch=.build/full configuration=release information=dwarf ;;
+    *) fail "SUANPAN_BUILD is '$SUANPAN_BUILD': give quick, debug or full" ;;
+esac
+build=(swift build --scratch-path "$scratch" --configuration "$configuration" -debug-info-format "$information")
+
+# Provides the programs that a test target runs.
+prepare() {
+    case $1 in
+        Codes) scripts/prerequisites.sh zbarimg:zbar-tools ;;
+        ISO20022 | Settlement) scripts/prerequisites.sh xmllint:libxml2-utils ;;
+        Oversight) scripts/duckdb.sh ;;
+        Simulation)
+            "${build[@]}" --product simulator
+            export SUANPAN_SIMULATOR=$PWD/$scratch/$configuration/simulator
+            ;;
+        Cluster)
+            scripts/prerequisites.sh ip:iproute2 unshare:util-linux perl:perl curl:curl tmux:tmux \
+                systemd-analyze:systemd xmllint:libxml2-utils zbarimg:zbar-tools
+            scripts/duckdb.sh
+            scripts/python.sh >/dev/null
+            # Unoptimised nodes would not carry the load of the tests.
+            for program in suanpan example-bank example-payer; do
+                SUANPAN_BUILD=quick scripts/swift.sh build --product "$program"
+            done
+            export SUANPAN_BINARY=$PWD/.build/release/suanpan
+            ;;
+    esac
+}
+
+case ${1:-} in
+    build)
+        scripts/prerequisites.sh
+        exec "${build[@]}" "${@:2}"
+        ;;
+    test)
+        export SUANPAN_TESTS=${2:-}
+        known=$(basename --suffix Tests Tests/*Tests | xargs)
+        [ -n "${SUANPAN_TESTS//,/}" ] || fail "name a test target, as in 'make check T=Ledger'. There are: $known"
+        for target in ${SUANPAN_TESTS//,/ }; do
+            [ -d "Tests/${target}Tests" ] || fail "there is no test target '$target'. Choose from: $known"
+        done
+        scripts/prerequisites.sh python3:python3
+        for target in ${SUANPAN_TESTS//,/ }; do prepare "$target"; done
+        "${build[@]}" --product suanpanPackageTests
+        # The clusters of the tests do not belong in the list that `suanpan cluster list` shows.
+        export XDG_STATE_HOME=$PWD/.build/state
+        exec scripts/run-tests.py "$scratch/$configuration/suanpanPackageTests.xctest" "${@:3}"
+        ;;
+    *) fail "usage: $0 build OPTIONS... | test TARGETS OPTIONS..." ;;
+esac
