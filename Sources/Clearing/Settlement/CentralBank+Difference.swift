@@ -34,9 +34,6 @@ extension CentralBank {
     func difference(to sums: Settlement) -> Difference {
         var positions = Dictionary(uniqueKeysWithValues: sums.positions.map { ($0.participant, $0) })
         for account in accounts {
-            #if SUANPAN_MUTATIONS
-                if Mutation.active == .bookAgain { break }
-            #endif
             let id = ParticipantID(account.participant)
             let (net, due) = (positions[id]?.net ?? 0, positions[id]?.due ?? 0)
             positions[id] = NetPosition(

@@ -136,11 +136,6 @@ package struct CentralBank: Codable, Hashable, Sendable {
             guard earlier.digest == settlement.digestText else {
                 throw .otherDigest(settlement.window, booked: earlier.digest)
             }
-            #if SUANPAN_MUTATIONS
-                if Mutation.active == .collectTwice {
-                    for one in settlement.positions { add(one.due, to: one.participant, one.currency) }
-                }
-            #endif
             return earlier
         }
         let agreed = settlement.isCumulative && agreed?.epoch == settlement.epoch ? agreed : nil

@@ -194,11 +194,6 @@ package struct SettlementAgent: Sendable {
     /// - Parameter booking: `nil` = the central bank has not replied.
     package mutating func received(_ booking: CentralBank.Booking?) -> Progress {
         guard case .book(let settlement) = step else { preconditionFailure("nothing was submitted") }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .settleWithoutBooking, booking == nil {
-                return received(CentralBank.Booking(window: 0, digest: "", time: 0, inDefault: []))
-            }
-        #endif
         work?.booking = booking
         work?.defaulters = booking?.inDefault.map { ParticipantID($0) } ?? []
         // The booking may be old. Before it declares a default, the agent makes sure that the window is not settled.

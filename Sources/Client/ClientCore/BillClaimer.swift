@@ -85,9 +85,6 @@ package struct BillClaimer: Sendable {
         case .notReserved, .dayNotOpen:
             // The payment has not come. Only the time of its own shard says whether it still can.
             let deadline = calendar.start(of: inquiry.id.day).rawValue + UInt64(inquiry.acceptBy) * 1_000
-            #if SUANPAN_MUTATIONS
-                if Mutation.active == .overtakeClaim { return advance() }
-            #endif
             if decision.ledgerTime.rawValue > deadline { advance() } else { step = .refuse(.beingPaid(by: inquiry.id)) }
         default: advance()
         }

@@ -89,10 +89,7 @@ public struct Authority: Hashable, Sendable {
 
     /// Whether this holder may see the outcome of a record: if it may see the id, or as the creditor.
     public func maySee(_ record: Instruction) -> Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .leakOutcomes { return true }
-        #endif
-        return maySee(record.id) || mayInstruct(record.creditor)
+        maySee(record.id) || mayInstruct(record.creditor)
     }
 
     public var isEmpty: Bool { account == nil && operatorName == nil }

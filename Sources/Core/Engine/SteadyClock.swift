@@ -30,19 +30,9 @@ struct SteadyClock {
     /// Whether this clock is days ahead of a log's last entry, apart from the time that this process has seen pass.
     /// Then the clock is wrong, or the cluster was down for days. An empty log says nothing.
     func isDaysAhead(of ledgerTime: WallTime) -> Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .trustClockAtStart { return false }
-        #endif
         let seen = (anchor.now - startedAt).nanoseconds / 1_000
         return anchor.wall > ledgerTime && anchor.wall.rawValue - ledgerTime.rawValue > seen + Limits.longestOutage
             && ledgerTime > .zero
-    }
-
-    private static var followsLeaps: Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .followClockLeaps { return true }
-        #endif
-        return false
     }
 
     /// - Parameter newestEntry: the latest ledger time in the node's logs.
@@ -51,10 +41,7 @@ struct SteadyClock {
         // The limit of 2^62 prevents an overflow. Real times are far below it.
         let ahead = Int64(min(wall.rawValue, 1 << 62)) - Int64(min(expected.rawValue, 1 << 62))
         // If the process has started with a clock that is days ahead, a jump back is the repair.
-        guard
-            ahead.magnitude <= Limits.largestClockCorrection || Self.followsLeaps
-                || ahead < 0 && isDaysAhead(of: newestEntry())
-        else {
+        guard ahead.magnitude <= Limits.largestClockCorrection || ahead < 0 && isDaysAhead(of: newestEntry()) else {
             jumpMicros = ahead
             return expected
         }

@@ -212,7 +212,7 @@ package struct Planner {
                 for (node, fill) in fills where !receiving.contains(node) {
                     let after = fill + weight(shard)
                     let peak = max(after, source.fill - weight(shard))
-                    guard gains(after, over: source.fill), peak < best?.peak ?? .infinity,
+                    guard after <= (1 - Self.moveGain) * source.fill, peak < best?.peak ?? .infinity,
                         let target = spares(for: shard).first(where: { $0.id == node }), hasRoom(node, for: shard),
                         neighbours(shard, from: site.id, to: target) <= neighbours(shard, from: site.id, to: site)
                     else { continue }
@@ -222,13 +222,6 @@ package struct Planner {
             if let best { return best.change }
         }
         return nil
-    }
-
-    private func gains(_ after: Double, over before: Double) -> Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .balanceWithoutGain { return true }
-        #endif
-        return after <= (1 - Self.moveGain) * before
     }
 
     /// Prefers another leader for a shard of the busiest node, if the new one stays a tenth below that node's load.

@@ -42,9 +42,6 @@ extension RaftReplica {
     /// A leader that removes itself remains a voter until this change is committed (thesis §4.2.2). Only its log may
     /// have the change, and then the others cannot elect anybody else.
     var mayCampaign: Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .leaverNeverCampaigns, !memberships.current.isVoter(me) { return false }
-        #endif
         let isLeaving = memberships.currentIndex > commit && memberships.previous.isVoter(me)
         return (memberships.current.isVoter(me) || isLeaving) && fence.isEmpty && !awaitsRecovery
             && syncAge <= Limits.leaderSyncWarning

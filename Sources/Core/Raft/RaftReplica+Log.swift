@@ -84,20 +84,14 @@ extension RaftReplica {
             guard append(Array(entries), &effects) else { return }
         }
         matched = max(matched, message.previousIndex + message.entries.count)
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .applyUncommitted { commit(through: matched, &effects) }
-        #endif
         commit(through: min(message.commit, matched), &effects)
         if message.probe || acknowledgeable >= message.previousIndex + message.entries.count { acknowledge(&effects) }
     }
 
     /// Log matching: whether the log has the entry that precedes the message's entries (Raft §5.3).
     private func matches(_ index: LogIndex, _ term: Term) -> Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .skipLogMatching { return index <= log.lastIndex }
-        #endif
         // The term of an entry in a hole is unknown. It matches if the leader has already sent the entry in this term.
-        return guesses(around: index) != nil ? index <= matched : log.term(at: index) == term
+        guesses(around: index) != nil ? index <= matched : log.term(at: index) == term
     }
 
     private mutating func contradictsCommitted(_ index: LogIndex, _ term: Term, _ effects: inout [RaftEffect]) -> Bool {
@@ -137,9 +131,6 @@ extension RaftReplica {
     /// Up to here the log agrees with the leader's, is durable and has no hole, so this replica may acknowledge it.
     private var acknowledgeable: LogIndex {
         guard hardStateIsDurable, fence.isDisjoint(with: [.noVote, .quarantined]) else { return .zero }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .acknowledgeBeforeSync { return matched }
-        #endif
         let index = min(matched, durability.index)
         return holeIndex.map { min(index, $0.previous) } ?? index
     }

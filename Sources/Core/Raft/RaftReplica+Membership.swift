@@ -8,7 +8,8 @@ extension RaftReplica {
     {
         guard role == .leader, halted == nil else { return .refused(.notLeader(leader)) }
         if transfer != nil { return .refused(.transferring) }
-        guard mayChangeMembership else { return .refused(.termNotCommitted) }
+        // Thesis §4.1, as corrected in 2015: an earlier change could conflict with the change of a previous leader.
+        guard hasCommittedInTerm else { return .refused(.termNotCommitted) }
         guard memberships.currentIndex <= commit else { return .refused(.changeInProgress(memberships.currentIndex)) }
         if let refusal = refusal(of: change) { return .refused(refusal) }
         let after: Membership

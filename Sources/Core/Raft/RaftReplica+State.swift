@@ -16,13 +16,6 @@ extension RaftReplica {
     package var hardState: HardState { HardState(term: term, vote: vote, commit: commit) }
     /// Whether this leader has committed an entry of its term. Only then it may serve reads and change the membership.
     package var hasCommittedInTerm: Bool { role == .leader && commit >= firstIndexOfTerm }
-    /// Thesis §4.1, as corrected in 2015: an earlier change could conflict with the change of a previous leader.
-    package var mayChangeMembership: Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .changeMembershipEarly { return role == .leader }
-        #endif
-        return hasCommittedInTerm
-    }
     package var cachedBytes: Int { log.cacheBytes }
 
     /// The term of an entry; `nil` outside `firstIndex - 1 ... lastIndex`.

@@ -150,9 +150,6 @@ package struct RaftReplica: Sendable {
 
         term = max(recovered.hardState.term, log.lastTerm)
         vote = recovered.hardState.vote
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .forgetVote { vote = nil }
-        #endif
         if term > recovered.hardState.term {
             // A term is always durable before its entries. So the hard state was lost.
             vote = nil

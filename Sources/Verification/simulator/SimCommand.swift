@@ -39,11 +39,6 @@ struct SimCommand: ParsableCommand {
     @Flag(help: "End a sweep at the first violation.")
     var stopAtFirst = false
 
-    #if SUANPAN_MUTATIONS
-        @Option(help: "A known bug that this build for tests is to have.")
-        var mutation: String?
-    #endif
-
     @Option(help: "Child processes of a sweep.")
     var workers: Int = 2
 
@@ -77,19 +72,11 @@ struct SimCommand: ParsableCommand {
         }
         guard (1...64).contains(workers) else { throw ValidationError("--workers: 1 to 64") }
         guard seconds >= 1, seconds <= 86_400 else { throw ValidationError("--duration: give 1s to 24h") }
-        #if SUANPAN_MUTATIONS
-            guard mutation.map({ Mutation(rawValue: $0) != nil }) ?? true else {
-                throw ValidationError("--mutation: \(Mutation.allCases.map(\.rawValue).joined(separator: ", "))")
-            }
-        #endif
     }
 
     private var isSweep: Bool { count != nil || forever }
 
     func run() throws {
-        #if SUANPAN_MUTATIONS
-            Mutation.active = mutation.flatMap { Mutation(rawValue: $0) }
-        #endif
         let worlds = SimWorlds(command: self, scenario: try readScenario())
         let code: Int32
         if isSweep {

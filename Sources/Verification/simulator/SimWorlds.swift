@@ -28,9 +28,6 @@ struct SimWorlds {
         words.append("--seed \(seed)")
         if command.standard { words.append("--standard") }
         if command.seconds != 60 { words.append("--duration \(command.seconds)s") }
-        #if SUANPAN_MUTATIONS
-            if let mutation = command.mutation { words.append("--mutation \(mutation)") }
-        #endif
         if !omitted.isEmpty { words.append("--without \(omitted.map { "\($0)" }.joined(separator: ","))") }
         return words.joined(separator: " ")
     }

@@ -83,9 +83,6 @@ extension ClearingShard {
         guard number > ledger.confirmed(by: confirmation.destination).number, number > outgoing[slot].stagedConfirmation
         else { return }
         if let waiting = outgoing[slot].waitingConfirmation, waiting.cursor.number >= number { return }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .trimUncommitted { ledger.trim(confirmation) }
-        #endif
         outgoing[slot].waitingConfirmation = confirmation
         isQuiet = false
     }

@@ -18,10 +18,7 @@ extension ClearingShard {
     /// Whether another entry may be proposed now. Also false while the leader transfers its leadership, or while its
     /// clock is unverified. Entries then wait.
     private func pipelineHasRoom(in engine: Engine) -> Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .overfillPipeline { return group.mayPropose(in: engine) }
-        #endif
-        return proposedRecords < engine.configuration.pipelineRecords && group.mayPropose(in: engine)
+        proposedRecords < engine.configuration.pipelineRecords && group.mayPropose(in: engine)
     }
 
     /// Whether nothing is due but the credits of other shards, which may still find payments to join.
@@ -78,23 +75,15 @@ extension ClearingShard {
             outgoing[destination].stagedConfirmation = confirmation.cursor.number
             outgoing[destination].waitingConfirmation = nil
         }
+        // Credits must not count before their window is open here too. Otherwise a participant could spend money in one
+        // window that it gets in the next one. The entry will name the engine's windows, or newer ones.
         for source in 1..<incoming.count {
             while let batch = incoming[source].waiting.first, batch.directoryVersion <= ledger.directoryVersion,
-                isOpen(batch.window, in: engine), open.builder.add(batch)
+                batch.window <= engine.windows.open, open.builder.add(batch)
             {
                 incoming[source].waiting.removeFirst()
             }
         }
-    }
-
-    /// Whether credits of this window may be logged. They must not count before the window is open here too. Otherwise
-    /// a participant could spend money in one window that it gets in the next one.
-    private func isOpen(_ window: WindowID, in engine: Engine) -> Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .creditEarly { return true }
-        #endif
-        // The entry will name these windows, or newer ones.
-        return window <= engine.windows.open
     }
 
     /// Stamps and seals the open entry. The leader proposes the entry as soon as the pipeline has room.

@@ -50,7 +50,7 @@ extension Engine {
             state.membership = firstMembership(of: shard)
             log.appendLogStart(shard: shard, index: .zero, term: .zero, membership: state.membership)
         }
-        if state.hardState.term == .zero, state.lastIndex == .zero, distrustsNewDisks {
+        if state.hardState.term == .zero, state.lastIndex == .zero {
             // This disk has no votes or acknowledgements. But the node may have had another disk before, and may have
             // forgotten what it promised there (see RaftReplica+Bootstrap.swift).
             state.fence.insert(.noVote)
@@ -111,13 +111,6 @@ extension Engine {
                     shard: shard, cluster: topology.cluster, slots: topology.slots, shardCount: topology.shardCount,
                     calendar: topology.calendar, options: options))
         }
-    }
-
-    private var distrustsNewDisks: Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .trustNewDisk { return false }
-        #endif
-        return true
     }
 
     /// Takes the membership from the checkpoint if the start of the log has lost its membership. This is safe: the

@@ -54,11 +54,7 @@ extension Engine {
         }
         if shard.open.records == 0 { shard.sequence.horizon = max(shard.sequence.horizon, shard.horizons.due) }
         if let earlier = search.horizon, earlier < shard.sequence.horizon { RareEvent.horizonPassedLookUp.happened() }
-        #if SUANPAN_MUTATIONS
-            let horizon = (Mutation.active == .skipSecondLookUp ? search.horizon : nil) ?? shard.sequence.horizon
-        #else
-            let horizon = shard.sequence.horizon
-        #endif
+        let horizon = shard.sequence.horizon
         search.horizon = horizon
         let facts = shard.ledger.facts(for: records, horizon: horizon) { search.find($0, $1, in: $2) }
         guard !search.isUnreadable else { return refuseUnreadable(request, of: shard) }

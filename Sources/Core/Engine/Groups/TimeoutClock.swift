@@ -24,9 +24,6 @@ struct TimeoutClock {
 
     /// The shift in microseconds that an entry with this ledger time needs now.
     func shift(for time: WallTime, at now: MonotonicTime) -> Int64 {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .stopTimeouts { return 0 }
-        #endif
         let shift = Self.micros(time) - anchor.ledgerMicros - Int64((now - anchor.at).nanoseconds / 1_000)
         return shift.magnitude >= Self.step && (isExact || shift < 0) ? shift : 0
     }

@@ -43,9 +43,6 @@ extension Engine {
 
     /// Stops the node if a map's recovery has given this disk up. Nothing is written any more.
     func isAdmitted(by new: ClusterMap) -> Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .allowLostDisk { return true }
-        #endif
         if new.admits(me, from: map.epoch) { return true }
         fail(
             configuration: true,

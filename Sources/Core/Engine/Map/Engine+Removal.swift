@@ -70,9 +70,6 @@ extension Engine {
         if head.term > state.term { state = HardState(term: head.term, vote: nil, commit: state.commit) }
         // An unsafe recovery may have lost what is committed here. Without the hint, the new start drops these entries.
         if !agrees { state.commit = .zero }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .removalForgetsLog { state = HardState(term: .zero, vote: nil, commit: state.commit) }
-        #endif
         log.appendHardState(state, shard: shard)
         // Later entries were never committed. They would keep their segments for ever.
         if log.lastIndex(of: shard) > head.index {

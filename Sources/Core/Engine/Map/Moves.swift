@@ -85,9 +85,6 @@ final class Moves {
         guard let node = engine.peer(learner.node)?.report, node.replica == learner, let report = node[group.shard],
             report.progress > .unfit, report.applied >= group.raft.membershipIndex
         else { return false }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .promoteBeforeBackfill { return true }
-        #endif
         let voters = group.raft.membership.voters
         let replacesDead = voters.contains { voter in
             guard !group.wanted.contains(voter.node), let peer = engine.peer(voter.node) else { return false }

@@ -135,9 +135,6 @@ extension Authority {
     /// Whether a party gets the record too. A payment that never reached the creditor must not show it the payer's
     /// account.
     fileprivate func mayRead(_ line: FeedLine) -> Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .leakRecords { return true }
-        #endif
-        return maySee(line.payment.id) || line.isShownToCreditor
+        maySee(line.payment.id) || line.isShownToCreditor
     }
 }

@@ -253,10 +253,7 @@ extension Subscriptions {
     /// A record without a final slot gives a notification only if its reservation still waits. Otherwise it has ended,
     /// or the record only repeated a payment, or its day was not open.
     private func openOutcome(of payment: Instruction, at ordinal: Ordinal, _ ledger: ShardLedger) -> Outcome? {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .notifyDuplicates { return ledger.lookup(payment.id) { _, _, _ in nil }?.outcome }
-        #endif
-        return payment.needsAuthorisation && ledger.isReserved(payment.id, at: ordinal) ? .reserved : nil
+        payment.needsAuthorisation && ledger.isReserved(payment.id, at: ordinal) ? .reserved : nil
     }
 
     private func miss(_ feed: Feed) {

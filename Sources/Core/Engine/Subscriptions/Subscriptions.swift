@@ -104,9 +104,6 @@ final class Subscriptions {
 
     /// The point to which a cursor goes back; `nil` = the shard has everything before the cursor.
     private func loss(before subscription: Subscribe, in ledger: ShardLedger, _ map: ClusterMap) -> EpochStart? {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .reuseCursor { return nil }
-        #endif
         guard subscription.epoch < ledger.epoch, subscription.next != Subscribe.now else { return nil }
         var shared = ledger.lastShared(with: subscription.epoch)
         for loss in map.losses

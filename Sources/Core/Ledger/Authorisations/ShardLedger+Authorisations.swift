@@ -97,10 +97,7 @@ extension ShardLedger {
 
     /// Whether the instructing participant would keep more of the debtor's funds reserved than its permission allows.
     private func exceedsReservedCap(_ payment: CheckedPayment, of instructing: Int, _ context: RecordContext) -> Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .reserveWithoutCap { return false }
-        #endif
-        return payment.permission >= 0
+        payment.permission >= 0
             && reservedSums.used(holder: instructing, debtor: payment.debtor) + payment.amount
                 > context.permissions[payment.permission].reservedCap
     }
@@ -206,9 +203,6 @@ extension Reservation {
         let outcome = context.checkRights(
             debtor: debtor, creditor: creditor, instructing: instructing, kind: record.kindCode, &permission)
         if outcome != .accepted { RareEvent.approvedWhileBlocked.happened() }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .acceptBlocked { return .accepted }
-        #endif
         return outcome
     }
 
@@ -225,9 +219,6 @@ extension Reservation {
                 RareEvent.conflictingResponse.happened()
                 return nil
             }
-            #if SUANPAN_MUTATIONS
-                if Mutation.active == .acceptLate, record.act == .accept { return .accepted }
-            #endif
             if record.act == .expire { return isLate ? timeout : nil }
             if record.act == .cancel {
                 RareEvent.cancelledByDebtor.happened()

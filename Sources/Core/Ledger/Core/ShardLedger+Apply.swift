@@ -118,13 +118,7 @@ extension ShardLedger {
             // The statements of a window are made from the days of its payments.
             while closedDays.count > options.retainedClosedDays, closedDays[0].lastWindow <= windowState.settled {
                 // A reservation keeps an earlier day open. `isExpired` needs the kept days without a gap.
-                if let open = days.first, open.day < closedDays[0].day {
-                    #if SUANPAN_MUTATIONS
-                        if Mutation.active != .forgetsLaterDay { break }
-                    #else
-                        break
-                    #endif
-                }
+                if let open = days.first, open.day < closedDays[0].day { break }
                 closedDays.removeFirst()
             }
         }

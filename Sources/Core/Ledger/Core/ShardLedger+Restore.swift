@@ -50,9 +50,6 @@ extension ShardLedger {
         }
         for day in days {
             UnsafeMutableRawBufferPointer(day.ceilings.values).copyMemory(from: try reader.raw(Int(cells) * 8))
-            #if SUANPAN_MUTATIONS
-                if Mutation.active == .ceilingForgottenAtRestore { day.ceilings.values.update(repeating: 0) }
-            #endif
         }
         return digest
     }
@@ -138,9 +135,6 @@ extension ShardLedger {
             outgoing[other].last = try CreditCursor(decoding: &reader)
             outgoing[other].confirmed = try CreditCursor(decoding: &reader)
             incoming[other].cursor = try CreditCursor(decoding: &reader)
-            #if SUANPAN_MUTATIONS
-                if Mutation.active == .dropCreditCursor { incoming[other].cursor = .start }
-            #endif
             outgoing[other].halt = try reader.halt()
             incoming[other].halt = try reader.halt()
             _ = try reader.u16()

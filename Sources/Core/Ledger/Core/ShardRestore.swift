@@ -87,9 +87,6 @@ package struct ShardRestore {
         guard left == (0, 0), carry.isEmpty, let open = memtables.last, open.digest == digest,
             open.from.rawValue == next - next % UInt64(ledger.options.runRecords)
         else { throw .indexIncomplete }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .forgetRefundSums { for memtable in memtables { memtable.forgetRows() } }
-        #endif
         ledger.memtables = memtables
         ledger.index.floor = ledger.border
         ledger.reserveRestored()

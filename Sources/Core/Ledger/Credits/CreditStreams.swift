@@ -100,9 +100,6 @@ struct IncomingStream {
         cursor = .start(of: epoch)
         notifiedThrough = .none
         halt = .running
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .closeBeforeTotals { return }
-        #endif
         completeThrough = .zero
     }
 

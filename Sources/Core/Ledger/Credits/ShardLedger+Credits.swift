@@ -104,9 +104,6 @@ extension ShardLedger {
         }
         if batch.number <= cursor.number { return .alreadyApplied }
         guard batch.directoryVersion <= directoryVersion else { return .waitsForDirectory(batch.directoryVersion) }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .creditEarly { return .apply }
-        #endif
         guard batch.window <= windowState.open else { return .waitsForWindow(batch.window) }
         return .apply
     }
@@ -137,9 +134,6 @@ extension ShardLedger {
             for line in lines { credit(line, from: source, in: batch.window) }
             incoming[source].completeThrough = batch.completeThrough
         }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .closeBeforeTotals, batch.isTotals { incoming[source].completeThrough = .zero }
-        #endif
         incoming[source].cursor = batch.cursor
         mix(batch.hash)
     }
@@ -201,10 +195,6 @@ extension ShardLedger {
         outgoing[destination].confirmed = cursor
         mix(cursor.hash)
     }
-
-    #if SUANPAN_MUTATIONS
-        package func trim(_ confirmation: CreditConfirmation) { apply(confirmation) }
-    #endif
 
     /// Applies the flush mark: closes batches for every destination that may get another one, in ascending order.
     func closeBatches() {

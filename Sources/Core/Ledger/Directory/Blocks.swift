@@ -74,9 +74,6 @@ final class BlockTable {
     }
 
     private func stopsPayee(of payment: Instruction) -> Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .payBlockedAccount { return false }
-        #endif
         if scope(payment.creditor, payment.creditorAccount).stopsReceiving { return true }
         // A source leg pays an FX provider, but has the token of the final payee.
         guard let order = payment.order else { return false }
@@ -99,9 +96,6 @@ final class BlockTable {
             store(BlockRow(number: number, block: block))
         }
         if count > 0 { RareEvent.blocksRestored.happened() }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .forgetBlocks { (rows, numbers) = ([], [:]) }
-        #endif
     }
 }
 

@@ -92,9 +92,6 @@ extension DirectoryLedger {
     private func resolved(_ change: DirectoryChange) -> DirectoryChange {
         switch change {
         case .participant(var new):
-            #if SUANPAN_MUTATIONS
-                if Mutation.active == .importEndsDefault { return change }
-            #endif
             new.isInDefault = participant(new.id)?.record.isInDefault ?? false
             return .participant(new)
         case .defaulted(let id, let isInDefault):
@@ -190,10 +187,6 @@ extension DirectoryLedger {
         for identifier in profile.identifiers {
             let key = IdentifierKey(identifier: identifier, currency: currency)
             guard let owner = new.profiles.owners[key] ?? profiles.owners[key], owner != id else { continue }
-            #if SUANPAN_MUTATIONS
-                let isDropped = profiles[owner]?.profile.identifiers.contains(identifier) == false
-                if Mutation.active == .reuseIdentifiers, isDropped { continue }
-            #endif
             return .identifierTaken
         }
         let row = ProfileRow(profile, after: new.profiles[id] ?? profiles[id])

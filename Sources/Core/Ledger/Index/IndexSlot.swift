@@ -57,10 +57,7 @@ package struct IndexSlot: Hashable, Sendable, BitwiseCopyable {
     /// Whether the slot is final, and was written before this ordinal.
     @inline(__always)
     func isFinal(below ordinal: UInt64) -> Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .dropReservedSlot { return word & Self.ordinalMask < ordinal }
-        #endif
-        return word & Self.ordinalMask < ordinal && outcomeCode != Outcome.reserved.rawValue
+        word & Self.ordinalMask < ordinal && outcomeCode != Outcome.reserved.rawValue
     }
 
     /// What this slot adds to the digest of the index. That is a sum, so it does not depend on the order of slots.

@@ -72,10 +72,6 @@ package final class Memtable {
         }
     }
 
-    #if SUANPAN_MUTATIONS
-        func forgetRows() { for number in 0..<rows.count { rows[number].sum.refunded = 0 } }
-    #endif
-
     /// The outcome codes of the final slots in a range of this memtable; 0 = the record wrote none.
     package func outcomes(_ range: Range<Ordinal>) -> [UInt8] {
         let (start, end) = (

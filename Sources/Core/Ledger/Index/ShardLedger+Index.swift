@@ -67,9 +67,6 @@ extension ShardLedger {
         guard let day = keptDay(id.day) else { return nil }
         let key = fingerprint.key(id)
         var found = index.find(key)
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .closedDayDropsUnsealedSlots, !openDays.contains(id.day) { found = nil }
-        #endif
         let older = found == nil || isBlind ? slot(key, of: day, in: runs) : nil
         guard let slot = found ?? older, let outcome = slot.outcome else { return nil }
         return IndexHit(ordinal: slot.ordinal, outcome: outcome)
@@ -135,9 +132,6 @@ extension ShardLedger {
 
     private func finalSlot(of id: TransactionID, below horizon: Ordinal, in runs: RunFinder) -> IndexItem? {
         let key = fingerprint.key(id)
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .noFactFromMemory, index.find(key) != nil { return nil }
-        #endif
         guard let slot = index.find(key) ?? keptDay(id.day).flatMap({ slot(key, of: $0, in: runs) }),
             slot.isFinal(below: horizon.rawValue)
         else { return nil }

@@ -26,7 +26,8 @@ extension ShardLedger {
         if record.kind == .deposit {
             accounts.prefund(amount, of: slot)
         } else {
-            if needsCover(record) {
+            // Money that has left the central bank is gone. What the participant then lacks becomes due.
+            if !record.isPaidOut {
                 let status = ParticipantStatus(rawValue: owner.status)
                 guard !owner.isInDefault, status == .active || status == .closing else { return .debtorSuspended }
                 if amount > withdrawable(by: slot) { return .insufficientFunds }
@@ -36,19 +37,8 @@ extension ShardLedger {
         return .accepted
     }
 
-    /// Money that has left the central bank is gone. What the participant then lacks becomes due.
-    private func needsCover(_ withdrawal: Instruction) -> Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .checkPaidWithdrawal { return true }
-        #endif
-        return !withdrawal.isPaidOut
-    }
-
     /// What a direct participant can withdraw without failing a later settlement.
     private func withdrawable(by slot: Int) -> Int128 {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .withdrawAvailable { return accounts.rows[slot].available }
-        #endif
         // Its balance after the open window is never less than its available liquidity without its net debit cap.
         var most = accounts.rows[slot].available - Int128(accounts.rows[slot].netDebitCap)
         var money = accounts.funds(of: slot).total

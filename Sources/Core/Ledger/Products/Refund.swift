@@ -130,14 +130,10 @@ extension ShardLedger {
         guard products.refunds.firstOrdinal(of: subject.day) != nil else { return .notRefundable }
         let key = products.refunds.key(of: subject)
         let held = products.refunds.held[subject]
-        var recent = held?.sum ?? newestRow(key, from: horizon)?.sum
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .factBeatsMemory { recent = record.fact.row ?? recent }
-            if Mutation.active == .dropReservedRefundRow { recent = newestRow(key, from: horizon)?.sum }
-        #endif
+        let recent = held?.sum ?? newestRow(key, from: horizon)?.sum
         if recent == nil, record.fact.row != nil { RareEvent.rowFromFact.happened() }
-        recent = recent ?? record.fact.row
-        let (known, stated) = (recent ?? RefundSum(), refund.originalAmount)
+        let known = recent ?? record.fact.row ?? RefundSum()
+        let stated = refund.originalAmount
         if known.refunded > 0, known.amount != stated { return .refundExceeded }
         if record.view.amount > stated - known.refunded { return .refundExceeded }
         let outcome = pay(record, payment, context)

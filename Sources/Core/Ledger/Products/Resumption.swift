@@ -16,9 +16,6 @@ extension ShardLedger {
         // own id any more.
         let recent = index.find(fingerprint.key(note.failed)).flatMap { $0.isFinal(below: horizon.rawValue) ? nil : $0 }
         let outcome = (recent ?? fact.slot(.notedPayment))?.outcome
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .resumeReserved, outcome == .reserved { return .noted }
-        #endif
         return switch outcome {
         case nil, .accepted, .reserved: .notFailed
         default: .noted

@@ -76,20 +76,13 @@ struct EndedWindow {
     /// - Parameter holder: the participant itself if it is direct, otherwise its sponsor.
     mutating func set(_ position: Position, of slot: Int, holder: Int) {
         positions[slot] = position
-        addGain(position.net, of: slot, holder: holder)
+        gains[holder, default: Gain()].net += position.net
     }
 
     mutating func book(_ amount: Int128, for slot: Int, holder: Int, _ change: (inout Position) -> Void) {
         var position = positions[slot] ?? Position()
         change(&position)
         positions[slot] = position.isZero ? nil : position
-        addGain(amount, of: slot, holder: holder)
-    }
-
-    private mutating func addGain(_ amount: Int128, of slot: Int, holder: Int) {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .forgetSponsored, holder != slot { return }
-        #endif
         gains[holder, default: Gain()].net += amount
     }
 

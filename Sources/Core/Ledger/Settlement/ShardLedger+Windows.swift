@@ -95,16 +95,8 @@ extension ShardLedger {
 
     /// Closes and settles every window that is ready for it.
     func closeAndSettle() {
-        while closedThrough.next < windowState.open, isNextComplete { closeNext() }
+        while closedThrough.next < windowState.open, awaitedShards.isEmpty { closeNext() }
         while settledThrough < min(closedThrough, windowState.settled) { settleNext() }
-    }
-
-    /// Whether all credits of the next window to close have arrived.
-    private var isNextComplete: Bool {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .closeWithoutStream { return awaitedShards.count <= 1 }
-        #endif
-        return awaitedShards.isEmpty
     }
 
     /// O(participants of the shard), however many windows wait for their settlement. After an outage of another shard,

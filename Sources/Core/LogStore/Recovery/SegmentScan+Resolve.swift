@@ -62,10 +62,7 @@ extension SegmentScan {
 
     /// Every batch below this address was on disk once.
     private func highestSynced(of batches: [ScannedBatch]) -> LogAddress {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .cutBelowSynced { return .zero }
-        #endif
-        return batches.map(\.header.synced).max() ?? .zero
+        batches.map(\.header.synced).max() ?? .zero
     }
 
     private func take(_ batch: ScannedBatch, _ result: inout Resolution) {

@@ -119,9 +119,6 @@ struct ShardReplay {
         if header.previousTerm > 0 { correct(header.index.previous, Term(header.previousTerm)) }
         correct(header.index, header.term)
         guard record.isWhole else { return }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .repairTruncates { truncate(from: header.index.next) }
-        #endif
         index.place(EntryRef(header), segment: segment)
         configurations.removeAll { $0.index == header.index }
         noteMembership(record, segment)
@@ -298,12 +295,7 @@ struct ShardReplay {
             // The replica wrote its own checkpoints only after the log had these entries on disk. If the log does not
             // have these entries now, votes may be lost too. So the hard state keeps its lower term. Raft sees that the
             // checkpoint has a later term, and the replica does not vote.
-            #if SUANPAN_MUTATIONS
-                let isSnapshot = checkpoint.isSnapshot || Mutation.active == .ownCheckpointIsSnapshot
-            #else
-                let isSnapshot = checkpoint.isSnapshot
-            #endif
-            if isSnapshot, checkpoint.term > tail.hard.term {
+            if checkpoint.isSnapshot, checkpoint.term > tail.hard.term {
                 tail.hard.term = checkpoint.term
                 tail.hard.vote = nil
             }

@@ -71,11 +71,6 @@ package final class RunEncoder {
                 let item = items.baseAddress! + at
                 let fingerprint = item[0]
                 if at + words < items.count, item[words] == fingerprint, (item[words + 1] ^ item[1]) & tagMask == 0 {
-                    #if SUANPAN_MUTATIONS
-                        if Mutation.active == .olderRowWins, kind == .refunds {
-                            Self.copy(item, to: item + words, words)
-                        }
-                    #endif
                     // Of a row, the newest version stays. Of an id, look-ups find the older slot.
                     if kind == .refunds { continue }
                     repeatedKeys += 1

@@ -32,9 +32,6 @@ extension RunSet {
             if span.run < 0 || span.isEmpty { continue }
             if isBlind || span.filter?.mayContain(key.fingerprint) ?? true { body(span.run) }
         }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .leadWithoutRuns { return true }
-        #endif
         return isKnown
     }
 
@@ -83,9 +80,6 @@ extension RunSet {
 
     private func read(_ key: IndexKey, in run: Run, page: Int, then: @escaping (Finding) -> Void) {
         disk.read(page..<page + 1, of: run, .read) { [self] bytes in
-            #if SUANPAN_MUTATIONS
-                if Mutation.active == .damagedPageIsEmpty, bytes == nil, !run.isRetired { return then(.item(nil)) }
-            #endif
             guard let bytes else { return then(.unreadable) }
             let (item, mayBeLater) = search(bytes, for: key)
             guard mayBeLater, page + 1 < run.header!.blocks else { return then(.item(item)) }

@@ -284,9 +284,6 @@ package final class RunSet {
         builds[level].bytes = bytes
         disk.mergedBytes += bytes
         let name = RunName(kind, shard, group[0].name.from..<last.to, digest: last.digest)
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .removeInputsEarly { disk.perform(.remove(.run(last))) }
-        #endif
         return build(
             name, startDigest: headers[0].startDigest, capacity: headers.reduce(0) { $0 + $1.count },
             from: MergeSource(group, disk: disk))

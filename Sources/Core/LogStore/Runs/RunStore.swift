@@ -135,9 +135,6 @@ package final class RunStore {
     /// Every memtable of the shard below this ordinal is in durable runs.
     package func durableEnd(of shard: ShardID) -> Ordinal {
         guard let slot = slots[shard] else { return .zero }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .horizonBeforeDurable { return sets[2 * slot].end }
-        #endif
         return min(sets[2 * slot].durableEnd, sets[2 * slot + 1].durableEnd)
     }
 

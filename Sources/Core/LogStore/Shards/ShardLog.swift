@@ -107,9 +107,6 @@ struct ShardLog {
             written.lastTerm = header.term
         case .repair:
             index.place(EntryRef(header), segment: segment)
-            #if SUANPAN_MUTATIONS
-                if Mutation.active == .repairTruncates { written.last = header.index }
-            #endif
             if header.index == written.last { written.lastTerm = header.term }
         case .truncation:
             index.cut(from: header.index)

@@ -14,9 +14,6 @@ extension ShardModel {
         guard let payment = decision(of: note.id.withoutNoteBit) else { return .notFailed }
         use(payment, as: .notedPayment, note.id, at: ordinal)
         let code = payment.outcome
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .resumeReserved, code == Outcome.reserved.rawValue { return .noted }
-        #endif
         return code == Outcome.accepted.rawValue || code == Outcome.reserved.rawValue ? .notFailed : .noted
     }
 }

@@ -24,9 +24,6 @@ struct BlockList {
     func stops(_ record: RecordBytes) -> Bool {
         guard !rows.isEmpty, record.kind != RecordBytes.Kind.refund else { return false }
         if has(1, record.debtor, record.field(at: 56)) { return true }
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .payBlockedAccount { return false }
-        #endif
         let account: UInt64 = record.field(at: 64)
         if has(2, record.creditor, account) { return true }
         let isSourceLeg =

@@ -103,7 +103,7 @@ extension ShardModel {
         guard let reservation = reservations[record.id] else { return nil }
         let isLate = ledgerTime > reservation.deadline
         guard var outcome = Self.end(of: reservation, by: record, isLate: isLate) else { return nil }
-        if outcome == .accepted { outcome = outcomeOfApproval(to: reservation.payment) }
+        if outcome == .accepted { outcome = missingRight(of: reservation.payment) ?? .accepted }
         reservations[record.id] = nil
         count(reservation, -1)
         let payment = reservation.payment
@@ -125,13 +125,6 @@ extension ShardModel {
             accounts.base[authoriser].authorisations.next = 0
         }
         return (outcome, reservation.ordinal)
-    }
-
-    private func outcomeOfApproval(to payment: Instruction) -> Outcome {
-        #if SUANPAN_MUTATIONS
-            if Mutation.active == .acceptBlocked { return .accepted }
-        #endif
-        return missingRight(of: payment) ?? .accepted
     }
 
     /// The authoriser responds to a voided payment. Nothing changes but what the shard knows of the authoriser.

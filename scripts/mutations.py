@@ -1,0 +1,224 @@
+#!/usr/bin/env python3
+"""Plants the bugs of Tests/Mutations in a copy of the sources, and checks that the simulator finds each of them.
+
+  check            checks the files without a build: each old text must match exactly once
+  run [NAME...]    builds the copy, and runs worlds until each mutation has died
+  rates [NAME...]  runs all 100 worlds of each mutation, and says how many of them kill it
+
+docs/internals/simulation.md describes the files.
+"""
+import argparse
+import collections
+import concurrent.futures
+import dataclasses
+import functools
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import time
+import tomllib
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+COPY = ROOT / ".build/mutations"
+SIMULATOR = COPY / ".build/release/simulator"
+# What SwiftPM needs to load the package, and what builds it.
+COPIED = ["Package.swift", "Sources", "Tests", "docs/examples", "scripts"]
+# The enums that list the values of the keys `profile` and `script`.
+PLANS = {
+    "profile": "Sources/Verification/Simulation/Plan/WorldProfile.swift",
+    "script": "Sources/Verification/Simulation/Plan/WorldScript.swift",
+}
+WORLDS = range(1, 101)
+SWITCH_PATH = "Sources/Core/ClearingModel/Mutation.swift"
+SWITCH = """private import Glibc
+
+public enum Mutation: String, Sendable {
+    case %s
+
+    public static let active = getenv("SUANPAN_MUTATION").map { Mutation(rawValue: String(cString: $0))! }
+}
+"""
+
+
+@dataclasses.dataclass
+class Mutation:
+    name: str
+    worlds: str  # The simulator's option, as in "--profile days".
+    invariants: list
+    edits: list
+
+
+@dataclasses.dataclass
+class Edit:
+    path: str
+    start: int
+    end: int
+    new: str
+
+
+def require(condition, problem):
+    if not condition:
+        raise ValueError(problem)
+
+
+def read_edit(table):
+    require(isinstance(table, dict) and table.keys() == {"path", "old", "new"}, "an edit has path, old and new")
+    require(all(isinstance(value, str) for value in table.values()), "path, old and new are strings")
+    path = table["path"]
+    old = table["old"]
+    require(path.startswith("Sources/"), f"{path} is not under Sources")
+    text = (ROOT / path).read_text("utf-8")
+    require(text.count(old) == 1, f"this old text matches {text.count(old)} times in {path}, and not once:\n{old}")
+    start = text.index(old)
+    return Edit(path, start, start + len(old), table["new"])
+
+
+def read_mutation(file):
+    require(re.fullmatch(r"[a-z][A-Za-z0-9]*\.toml", file.name), "name the file like forgetVote.toml")
+    table = tomllib.loads(file.read_text("utf-8"))
+    plan = "script" if "script" in table else "profile"
+    require(table.keys() == {plan, "invariants", "edit"}, "the keys are profile or script, invariants and edit")
+    known = re.findall(r"^    case (\w+)$", (ROOT / PLANS[plan]).read_text("utf-8"), re.MULTILINE)
+    require(table[plan] in known, f"the {plan} is none of {', '.join(known)}")
+    for key in ["invariants", "edit"]:
+        require(isinstance(table[key], list) and table[key], f"{key} is a list that is not empty")
+    edits = [read_edit(edit) for edit in table["edit"]]
+    switches = {name for edit in edits for name in re.findall(r"Mutation\.active [=!]= \.(\w+)", edit.new)}
+    require(switches == {file.stem}, f"the new text needs the switch 'Mutation.active == .{file.stem}', and no other")
+    return Mutation(file.stem, f"--{plan} {table[plan]}", table["invariants"], edits)
+
+
+def read_all():
+    """Returns all mutations, or exits with all problems of their files."""
+    mutations = []
+    problems = []
+    taken = collections.defaultdict(list)
+    for file in sorted((ROOT / "Tests/Mutations").iterdir()):
+        try:
+            mutation = read_mutation(file)
+            for edit in mutation.edits:
+                for name, other in taken[edit.path]:
+                    require(edit.end <= other.start or other.end <= edit.start, f"an old text overlaps one of {name}")
+                taken[edit.path].append((mutation.name, edit))
+            mutations.append(mutation)
+        except (ValueError, OSError) as problem:
+            problems.append(f"{file.relative_to(ROOT)}: {problem}")
+    if problems:
+        sys.exit("\n".join(problems))
+    return mutations
+
+
+def copied_files(root):
+    found = [file for name in COPIED for file in [root / name, *(root / name).rglob("*")] if file.is_file()]
+    return {str(file.relative_to(root)) for file in found}
+
+
+def build(mutations):
+    """Writes only the files of the copy that differ, so that the others keep their times and are not compiled again."""
+    files = {path: (ROOT / path).read_bytes() for path in copied_files(ROOT)}
+    # From the end of each file to its start, so that no edit moves the next one.
+    for edit in sorted((edit for one in mutations for edit in one.edits), key=lambda edit: -edit.start):
+        text = files[edit.path].decode()
+        files[edit.path] = (text[: edit.start] + edit.new + text[edit.end :]).encode()
+    files[SWITCH_PATH] = (SWITCH % ", ".join(one.name for one in mutations)).encode()
+    if (ROOT / "Package.resolved").exists():
+        files["Package.resolved"] = (ROOT / "Package.resolved").read_bytes()
+    for path in copied_files(COPY) - files.keys():
+        (COPY / path).unlink()
+    for path, content in files.items():
+        file = COPY / path
+        if not file.exists() or file.read_bytes() != content:
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_bytes(content)
+            if path.startswith("scripts/"):
+                shutil.copymode(ROOT / path, file)
+    command = [COPY / "scripts/swift.sh", "build", "--product", "simulator"]
+    if subprocess.run(command, env=os.environ | {"SUANPAN_BUILD": "quick"}, stdout=sys.stderr).returncode != 0:
+        sys.exit(f"The mutated sources in {COPY} do not build.")
+
+
+@functools.cache
+def violation(worlds, seed, name=None):
+    """The invariant that a world violates with this mutation, or without any. None if it violates none."""
+    # The backtrace of a trap takes seconds.
+    environment = {"SWIFT_BACKTRACE": "enable=no"} | ({"SUANPAN_MUTATION": name} if name else {})
+    command = [SIMULATOR, *worlds.split(), "--seed", str(seed)]
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, errors="replace")
+    found = re.search(r"^VIOLATION (\w+):", result.stderr, re.MULTILINE)
+    if not found and result.returncode not in (0, 2):
+        sys.exit(f"simulator {worlds} --seed {seed} ended with {result.returncode}:\n{result.stderr}")
+    return found[1] if found else None
+
+
+def violations(mutation):
+    """Yields the seed and the invariant of each world that fails with the mutation, and passes without it."""
+    for seed in WORLDS:
+        invariant = violation(mutation.worlds, seed, mutation.name)
+        if not invariant:
+            continue
+        if violation(mutation.worlds, seed):
+            print(f"simulator {mutation.worlds} --seed {seed} fails without a mutation too", file=sys.stderr)
+        else:
+            yield seed, invariant
+
+
+def first_kill(mutation):
+    """Returns whether the mutation has died, and a description."""
+    others = set()
+    for seed, invariant in violations(mutation):
+        if invariant in mutation.invariants:
+            return True, f"{invariant:<22} {mutation.worlds} --seed {seed}"
+        others.add(invariant)
+    return False, f"SURVIVES {mutation.worlds}; other violations: {', '.join(sorted(others)) or 'none'}"
+
+
+def kill_rate(mutation):
+    """Like first_kill, for all worlds."""
+    counts = collections.Counter(invariant for _, invariant in violations(mutation))
+    kills = sum(counts[invariant] for invariant in mutation.invariants)
+    return kills > 0, f"dies in {kills} of {len(WORLDS)} worlds of {mutation.worlds}: {dict(counts)}"
+
+
+def test_all(mutations, test, workers):
+    def timed(mutation):
+        start = time.monotonic()
+        return mutation.name, *test(mutation), time.monotonic() - start
+
+    times = collections.Counter()
+    survivors = []
+    with concurrent.futures.ThreadPoolExecutor(workers) as pool:
+        for name, has_died, text, seconds in pool.map(timed, mutations):
+            print(f"{name:<28} {seconds:5.1f} s  {text}", flush=True)
+            times[name] = seconds
+            if not has_died:
+                survivors.append(name)
+    print("Longest: " + ", ".join(f"{name} {seconds:.1f} s" for name, seconds in times.most_common(5)))
+    print(f"{len(mutations) - len(survivors)} of {len(mutations)} mutations died.")
+    if survivors:
+        sys.exit("Survivors: " + ", ".join(survivors))
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("command", choices=["check", "run", "rates"])
+    parser.add_argument("names", nargs="*", default=[], metavar="NAME", help="default: all mutations")
+    parser.add_argument("--workers", type=int, default=len(os.sched_getaffinity(0)), help="default: one for each core")
+    arguments = parser.parse_intermixed_args()
+    mutations = read_all()
+    if unknown := set(arguments.names) - {one.name for one in mutations}:
+        parser.error(f"Tests/Mutations has no {', '.join(sorted(unknown))}")
+    if arguments.command == "check":
+        return
+    build(mutations)
+    chosen = [one for one in mutations if not arguments.names or one.name in arguments.names]
+    test_all(chosen, first_kill if arguments.command == "run" else kill_rate, arguments.workers)
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except KeyboardInterrupt:
+        sys.exit(130)
