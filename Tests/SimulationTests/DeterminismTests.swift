@@ -1,12 +1,12 @@
+import SuanpanSimulation
 import Testing
 
 @Suite("A simulated world")
 struct DeterminismTests {
-    /// One node; then three to seven nodes with three to six shards, under power cuts, damage, partitions and wipes.
-    @Test("is the same, byte for byte, in two processes", arguments: [11, 14, 18, 22, 39] as [UInt64])
-    func sameHash(seed: UInt64) throws {
+    @Test("is the same, byte for byte, in two processes", arguments: WorldProfile.allCases)
+    func sameHash(profile: WorldProfile) throws {
         let simulator = try Simulator()
-        let runs = try (0..<2).map { _ in try simulator.run(["--seed", "\(seed)", "--duration", "20s"]) }
+        let runs = try (0..<2).map { _ in try simulator.run(["--profile", "\(profile)", "--seed", "1"]) }
         for run in runs {
             try #require(run.hash != nil, "\(run.text)")
             #expect(run.lastLine == "hash \(run.hash!)")
@@ -18,13 +18,13 @@ struct DeterminismTests {
     @Test("is another one with another seed")
     func otherHash() throws {
         let simulator = try Simulator()
-        let hashes = try [11, 12].map { try simulator.run(["--seed", "\($0)", "--duration", "5s"]).hash }
+        let hashes = try [1, 2].map { try simulator.run(["--seed", "\($0)", "--duration", "5s"]).hash }
         #expect(hashes[0] != nil && hashes[1] != nil && hashes[0] != hashes[1])
     }
 
     @Test("breaks no invariant in a few seeds")
     func fewSeeds() throws {
-        let run = try Simulator().run(["--count", "6", "--duration", "20s", "--workers", "1"])
+        let run = try Simulator().run(["--count", "5", "--workers", "1"])
         #expect(run.status == 0, "\(run.text)")
     }
 }

@@ -43,12 +43,9 @@ struct GrowthTests {
         #expect(story.result.coverage.rows.contains { $0.invariant == "KeptEntries" && $0.checks >= 9 })
     }
 
-    /// Found as seed 126. The leader still knew what the replica had acknowledged before its removal.
     @Test("takes a removed replica back at once, and finds no entry lost")
     func backAtOnce() {
-        var parameters = WorldParameters.drawn(seed: 126)
-        parameters.seconds = 10
-        let story = Story(World(parameters: parameters))
+        let story = Story(World(parameters: WorldParameters(seed: 1, script: .replicaReturnsAtOnce)))
         #expect(story.result.violation == nil && story.lines(.replicaQuarantined).isEmpty)
         #expect(!story.lines(.replicaRemoved).isEmpty)
     }

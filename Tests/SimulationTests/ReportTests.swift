@@ -3,20 +3,32 @@ import Testing
 
 @Suite("A simulation that fails")
 struct ReportTests {
-    /// The first seed that finds a bug put in on purpose, and what the simulator says of it.
-    private func failure(
-        _ mutation: String, from seed: UInt64
-    ) throws -> (seed: UInt64, invariant: String, text: String) {
-        let sweep = try Simulator().run([
-            "--mutation", mutation, "--from", "\(seed)", "--count", "500", "--stop-at-first", "--workers", "1",
-        ])
-        let found = try #require(sweep.violation, "no seed found \(mutation)")
-        return (found.seed, found.invariant, sweep.text)
+    private let directory = TemporaryDirectory()
+
+    /// The options for a world that fails with any seed: two of three disks are lost, and nobody recovers the cluster.
+    private func failingWorld() throws -> [String] {
+        let file = "\(directory.path)/scenario.yaml"
+        let text = """
+            version: 1
+            name: test
+            cluster: {nodes: 3, shards: 1}
+            faults:
+              - {at: 5s, wipe: 1, for: 5s}
+              - {at: 6s, wipe: 2, for: 5s}
+              - {at: 7s, pause: 3, for: 1s}
+
+            """
+        try text.write(toFile: file, atomically: true, encoding: .utf8)
+        return ["--scenario", file]
     }
 
-    private func expectReport(_ text: String, seed: UInt64, invariant: String, command: String) {
-        #expect(text.contains("seed \(seed): nodes "))
-        #expect(text.contains("VIOLATION \(invariant): "))
+    private func expectReport(_ run: Simulator.Result, repeatedBy options: [String]) throws {
+        let text = run.text
+        let command = ([try Simulator().path] + options).joined(separator: " ")
+        #expect(run.status == 1, "\(text)")
+        #expect(text.contains("seed 1: nodes "))
+        // The rule stands behind what contradicts it.
+        #expect(text.contains(/VIOLATION Liveness: .+ \[.+\]\n/))
         #expect(text.contains("\nTo repeat it:\n  \(command)\n"))
         let events = text.split(separator: "\n").drop { $0 != "The last events before it:" }.dropFirst()
             .prefix { $0.hasPrefix("  ") }
@@ -26,33 +38,21 @@ struct ReportTests {
 
     @Test("says which rule, with which parameters, after which events, and how to repeat it; in a sweep too")
     func report() throws {
-        let found = try failure("acknowledgeBeforeSync", from: 1)
-        let command = "\(try Simulator().path) --seed \(found.seed) --mutation acknowledgeBeforeSync"
-        expectReport(found.text, seed: found.seed, invariant: found.invariant, command: command)
-        let alone = try Simulator().run(["--seed", "\(found.seed)", "--mutation", "acknowledgeBeforeSync"])
-        #expect(alone.status == 1)
-        expectReport(alone.text, seed: found.seed, invariant: found.invariant, command: command)
-        // The rule stands behind what contradicts it.
-        #expect(alone.text.contains("\(found.invariant): ") && alone.text.contains(" [") && alone.text.contains("]\n"))
+        let world = try failingWorld()
+        let sweep = try Simulator().run(world + ["--count", "3", "--stop-at-first", "--workers", "1"])
+        try expectReport(sweep, repeatedBy: world + ["--seed", "1"])
+        #expect(sweep.text.contains("VIOLATION seed 1: Liveness") && !sweep.text.contains("seed 2"))
+        try expectReport(Simulator().run(world), repeatedBy: world + ["--seed", "1"])
     }
 
     @Test("is shrunk: faults are left out, and what is left fails in the same way")
     func shrink() throws {
-        // A vote is forgotten in a restart: some fault has to stay.
-        let found = try failure("forgetVote", from: 1)
-        let seed = ["--seed", "\(found.seed)", "--mutation", "forgetVote"]
-        let shrunk = try Simulator().run(seed + ["--shrink"])
-        #expect(shrunk.status == 1)
-        let lines = shrunk.text.split(separator: "\n")
-        let needed = lines.count { $0.hasPrefix("needed: #") }
-        let first = lines.first { $0.hasPrefix("\(found.invariant) with ") }
-        let before = first.flatMap { Int($0.split(separator: " ")[2]) }
-        #expect(needed > 0 && needed < before ?? 0, "\(shrunk.text)")
-        let command = try #require(lines.last?.split(separator: " ").map(String.init))
-        let without = try #require(command.firstIndex(of: "--without"))
-        expectReport(shrunk.text, seed: found.seed, invariant: found.invariant, command: command.joined(separator: " "))
-        let again = try Simulator().run(seed + ["--without", command[without + 1]])
-        #expect(again.text.contains("VIOLATION \(found.invariant): "), "\(again.text)")
+        let world = try failingWorld()
+        let shrunk = try Simulator().run(world + ["--shrink"])
+        #expect(shrunk.text.matches(of: /needed: #\d (\w+)/).map(\.output.1) == ["wipe", "wipe"], "\(shrunk.text)")
+        let options = world + ["--seed", "1", "--without", "3"]
+        try expectReport(shrunk, repeatedBy: options)
+        try expectReport(Simulator().run(options), repeatedBy: options)
     }
 
     @Test("is a large sweep that left out an invariant, a rare event or a kind of fault, and a small one is not")

@@ -186,7 +186,8 @@ struct ScenarioTests {
         let faults = [
             Fault(kind: .slowDisk, at: 1, lasts: 18, node: 2), Fault(kind: .slowNode, at: 1, lasts: 18, node: 2),
         ]
-        let (slow, healthy) = (run(faults, seed: 2), run([], seed: 2))
+        let slow = run(faults)
+        let healthy = run([])
         expectValid(slow)
         expectValid(healthy)
         #expect(times(.slowNode, slow).count == 1 && times(.slowDisk, slow).count == 1)
@@ -227,7 +228,8 @@ struct ScenarioTests {
 
     @Test("a leader behind a stalled disk steps down (etcd 13527)", arguments: [1, 2, 3])
     func stalledDisk(node: Int) {
-        let story = run([Fault(kind: .diskStall, at: 5, lasts: 8, node: node, seed: 2)])
+        let oneDisk = SeededRandom.seeds(1) { $0.below(4) != 0 }[0]
+        let story = run([Fault(kind: .diskStall, at: 5, lasts: 8, node: node, seed: oneDisk)])
         expectValid(story)
         let begun = times(.diskStall, story).first?.at ?? 0
         let led = story.led(by: node, at: begun)
@@ -280,12 +282,10 @@ struct ScenarioTests {
         // their way, and meanwhile the other client has some of them voided.
         let firstClient: UInt64 = 3
         let pair = SeededRandom.seeds(1) { $0.below(6) == firstClient && $0.below(3) != 0 }[0]
-        let story = run(
-            (0..<9).map { Fault(kind: .pair, at: 1 + 2 * Double($0), lasts: 1.5, node: 1 + $0 % 3, seed: pair) },
-            seed: 4
-        ) {
-            $0.rate = 800
+        let faults = (0..<9).map {
+            Fault(kind: .pair, at: 1 + 2 * Double($0), lasts: 1.5, node: 1 + $0 % 3, seed: pair)
         }
+        let story = run(faults) { $0.rate = 800 }
         expectValid(story)
         var voided: [TransactionID: UInt64] = [:]
         for one in story.received where one.isVoid && one.decision?.outcome == .voided {
@@ -298,26 +298,5 @@ struct ScenarioTests {
         // Each first request is told of the void, as a duplicate or as another body under the id; none is decided.
         #expect(late.allSatisfy { $0.decision.map { $0.status == .duplicate && $0.outcome == .voided } ?? true })
         #expect(late.contains { $0.decision != nil && $0.took > 500_000 })
-    }
-
-    /// Found as seed 3483. It happens in about one of 150 worlds of these faults, so the search begins at a known one.
-    @Test(
-        "a damaged entry that no peer has any more is passed by a leader's state",
-        .disabled("no seed is known since the worlds grow; LostStateTests has the case"))
-    func holeThatNobodyFills() {
-        let happened = (1_159...1_500 as ClosedRange<UInt64>).contains { seed in
-            var parameters = WorldParameters.drawn(seed: seed)
-            parameters.faultKinds = [.damage, .kill, .powerOff, .days, .isolate]
-            parameters.faults = 45
-            parameters.isBeyondBudget = false
-            (parameters.hasSettlement, parameters.isPrefunded, parameters.hasFetches) = (false, false, false)
-            let story = Story(World(parameters: parameters))
-            #expect(story.result.violation == nil, "\(story.result.violation.map { "\($0)" } ?? "")")
-            // Apply stood in front of it, on a replica whose checkpoint was damaged too.
-            let holes = story.lines(.committedEntryUnreadable)
-            let states = story.lines(.snapshotApplied)
-            return holes.contains { hole in states.contains { $0.node == hole.node && $0.shard == hole.shard } }
-        }
-        #expect(happened)
     }
 }

@@ -1,8 +1,7 @@
 import Foundation
 import Testing
 
-/// The simulator with the known bugs compiled in (`scripts/test.sh` builds it). It runs as a process, because a world
-/// may end in a trap.
+/// The program `simulator`, which SUANPAN_SIMULATOR names.
 struct Simulator {
     struct Failure: Error, CustomStringConvertible { var description: String }
 
@@ -13,13 +12,6 @@ struct Simulator {
         /// What `sim` prints last for one seed.
         var hash: String? { lines.last { $0.hasPrefix("hash ") }.map { String($0.dropFirst(5)) } }
         var lastLine: String? { lines.last.map(String.init) }
-        /// Seed and invariant of the first violation that a sweep reports.
-        var violation: (seed: UInt64, invariant: String)? {
-            guard let line = lines.first(where: { $0.hasPrefix("VIOLATION seed ") }) else { return nil }
-            let words = line.split { $0 == " " || $0 == ":" }
-            guard words.count > 3, let seed = UInt64(words[2]) else { return nil }
-            return (seed, String(words[3]))
-        }
 
         private var lines: [Substring] { text.split(separator: "\n") }
     }

@@ -12,8 +12,8 @@ struct SimCommand: ParsableCommand {
         discussion: """
             With --seed: one world. The last line on stdout is a hash of all inputs and outputs, and the same seed \
             always gives the same hash. With --count: a sweep over that many seeds, in child processes, so that a \
-            crash is reported with its seed like any other violation. Without --standard, the seed decides sizes, \
-            speeds and the kinds of faults.
+            crash is reported with its seed like any other violation. The seed decides sizes, speeds and the kinds of \
+            faults, within the limits of a profile.
 
             With --scenario: the cluster and the faults come from a file that 'suanpan chaos run' reads too. The \
             default seed is then 1. The simulator first says which faults mean something else here.
@@ -23,6 +23,12 @@ struct SimCommand: ParsableCommand {
 
     @Option(help: "The seed of one world.")
     var seed: UInt64?
+
+    @Option(help: "Only worlds of this profile. Without it, the profiles take turns.")
+    var profile: WorldProfile?
+
+    @Option(help: "Worlds in which a script brings about one rare race.")
+    var script: WorldScript?
 
     @Option(help: "A file with the cluster and its faults.", completion: .file(extensions: ["yaml"]))
     var scenario: String?
@@ -45,10 +51,10 @@ struct SimCommand: ParsableCommand {
     @Flag(help: "Three nodes, four shards, 200 TPS: the world in which speed is measured.")
     var standard = false
 
-    @Option(help: "Simulated time with faults, as in 20s or 5m.")
-    var duration = "60s"
+    @Option(help: "Simulated time with faults, as in 20s or 5m. Without it, each world has its own.")
+    var duration: String?
     /// 0 if `duration` is no duration.
-    var seconds: Int { Int(min(Double(seconds: duration) ?? 0, 1e9)) }
+    var seconds: Int? { duration.map { Int(min(Double(seconds: $0) ?? 0, 1e9)) } }
 
     @Option(
         name: .customLong("without"), help: "Numbers of planned faults to leave out, as in 3,7.", transform: numbers)
@@ -67,11 +73,14 @@ struct SimCommand: ParsableCommand {
         guard !isSweep || !verbose && !shrink && omitted.isEmpty else {
             throw ValidationError("--verbose, --shrink and --without are for one world: say --seed S")
         }
-        guard scenario == nil || !standard && seconds == 60 else {
+        guard scenario == nil || !standard && duration == nil else {
             throw ValidationError("--scenario: the file decides on the world. Leave out --standard and --duration")
         }
+        guard [profile != nil, script != nil, scenario != nil, standard].count(where: { $0 }) <= 1 else {
+            throw ValidationError("give only one of --profile, --script, --scenario and --standard")
+        }
         guard (1...64).contains(workers) else { throw ValidationError("--workers: 1 to 64") }
-        guard seconds >= 1, seconds <= 86_400 else { throw ValidationError("--duration: give 1s to 24h") }
+        guard (1...86_400).contains(seconds ?? 1) else { throw ValidationError("--duration: give 1s to 24h") }
     }
 
     private var isSweep: Bool { count != nil || forever }
@@ -127,6 +136,9 @@ struct SimCommand: ParsableCommand {
         return outcome.exitCode
     }
 }
+
+extension WorldProfile: ExpressibleByArgument {}
+extension WorldScript: ExpressibleByArgument {}
 
 private func numbers(_ text: String) throws -> [Int] {
     try text.split(separator: ",").map { part in

@@ -39,8 +39,6 @@ struct SimScenario {
             if let difference = step.fault.difference { differences.append("fault \(step.number): \(difference)") }
         }
         world.scenario = faults
-        world.faults = faults.count
-        world.faultKinds = FaultKind.allCases.filter { kind in faults.contains { $0.kind == kind } }
         world.isBeyondBudget = scenario.mayStop
         (world.mayLoseNodes, world.hasBackup) = (false, scenario.hasBackup)
         // Nodes may need ten seconds to catch up. They restart one after the other, and replicas move so.

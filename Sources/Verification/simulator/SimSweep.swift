@@ -122,7 +122,7 @@ struct SimSweep {
         if !sum.unknown.isEmpty { Terminal.out("undecided            seeds " + Self.list(sum.unknown)) }
         if !sum.failed.isEmpty { return ExitStatus.failed }
         if isInterrupted, !command.forever { return ExitStatus.interrupted }
-        if worlds.scenario == nil, sum.coverage.isTooLittle(for: sum.seeds) {
+        if worlds.hasAllProfiles, sum.coverage.isTooLittle(for: sum.seeds) {
             Terminal.out(
                 "a sweep of this size checks every invariant, has every rare event and every kind of fault: these "
                     + "seeds prove less than they should")

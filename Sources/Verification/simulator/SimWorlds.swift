@@ -1,7 +1,7 @@
 import SuanpanSimulation
 import SuanpanText
 
-/// The worlds that the user asks for. Their faults come from a scenario, or are drawn from the seeds.
+/// The worlds that the user asks for. Their faults come from a scenario or a script, or are drawn from the seeds.
 struct SimWorlds {
     let command: SimCommand
     let scenario: SimScenario?
@@ -11,12 +11,20 @@ struct SimWorlds {
             world.seed = seed
             return world
         }
-        var world = command.standard ? WorldParameters(seed: seed) : WorldParameters.drawn(seed: seed)
-        world.replicas = min(world.replicas, world.nodes % 2 == 0 ? world.nodes - 1 : world.nodes)
-        if command.standard { world.rate = Self.usualRate }
-        world.seconds = command.seconds
+        var world = WorldParameters(seed: seed)
+        if command.standard {
+            world.rate = Self.usualRate
+        } else if let script = command.script {
+            world = WorldParameters(seed: seed, script: script)
+        } else {
+            world = WorldParameters(seed: seed, profile: command.profile ?? WorldProfile(seed: seed))
+        }
+        if let seconds = command.seconds { world.seconds = seconds }
         return world
     }
+
+    /// Only such a sweep can reach every invariant, fault and rare event.
+    var hasAllProfiles: Bool { scenario == nil && command.profile == nil && command.script == nil && !command.standard }
 
     /// Of 100 actions of the simulated clients, 84 are new payments. So 240 actions a second are about 200 payments.
     static let usualRate = 240
@@ -25,9 +33,11 @@ struct SimWorlds {
     func repeating(seed: UInt64, omitting omitted: [Int] = []) -> String {
         var words = [CommandLine.arguments[0]]
         if let path = command.scenario { words.append("--scenario \(path.shellWord)") }
+        if let profile = command.profile { words.append("--profile \(profile)") }
+        if let script = command.script { words.append("--script \(script)") }
         words.append("--seed \(seed)")
         if command.standard { words.append("--standard") }
-        if command.seconds != 60 { words.append("--duration \(command.seconds)s") }
+        if let seconds = command.seconds { words.append("--duration \(seconds)s") }
         if !omitted.isEmpty { words.append("--without \(omitted.map { "\($0)" }.joined(separator: ","))") }
         return words.joined(separator: " ")
     }

@@ -25,7 +25,7 @@ struct SimulatedMapEditor {
 
     init(_ topology: ClusterTopology, _ parameters: WorldParameters) {
         founding = Founding(topology, number: Self.foundingNumber)
-        random = SeededRandom(seed: parameters.seed ^ 0xED17)
+        random = parameters.draws.stream("map editor")
         if let seconds = parameters.deadAfterSeconds { append(.deadAfter(seconds: seconds)) }
     }
 

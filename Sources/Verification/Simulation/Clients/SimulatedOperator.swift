@@ -119,6 +119,17 @@ struct SimulatedOperator {
         }
     }
 
+    /// Perhaps plans some changes of the directory.
+    mutating func drawChanges() {
+        if parameters.hasProfiles, random.oneIn(3) {
+            changes.append(profile())
+        } else if parameters.hasBlocks, random.oneIn(5) {
+            changeBlocks()
+        } else if random.oneIn(parameters.changePace) {
+            changes.append(change())
+        }
+    }
+
     /// One change during operation: a bank gives another permission; a merchant changes; or a participant gets another
     /// limit, is suspended, or becomes active again.
     mutating func change() -> DirectoryChange {
@@ -180,19 +191,7 @@ extension World {
             let token = order(DirectoryChangeRequest(changes: changes))
             simulatedOperator.changesUnderWay = (token, changes.count)
         }
-        if simulatedOperator.isChanging, simulatedOperator.changes.isEmpty, simulatedOperator.random.oneIn(10) {
-            simulatedOperator.changes.append(simulatedOperator.change())
-        }
-        if simulatedOperator.isChanging, parameters.hasProfiles, simulatedOperator.changes.isEmpty,
-            simulatedOperator.random.oneIn(3)
-        {
-            simulatedOperator.changes.append(simulatedOperator.profile())
-        }
-        if simulatedOperator.isChanging, parameters.hasBlocks, simulatedOperator.changes.isEmpty,
-            simulatedOperator.random.oneIn(5)
-        {
-            simulatedOperator.changeBlocks()
-        }
+        if simulatedOperator.isChanging, simulatedOperator.changes.isEmpty { simulatedOperator.drawChanges() }
         if simulatedOperator.isRestoring, simulatedOperator.changes.isEmpty, simulatedOperator.random.oneIn(5) {
             simulatedOperator.changes.append(.participant(simulatedOperator.anyone()))
         }

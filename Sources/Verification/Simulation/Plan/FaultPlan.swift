@@ -2,21 +2,16 @@ import SuanpanClearingModel
 
 /// All kinds of faults that the simulator injects (see docs/internals/simulation.md). A kind that means the same as one
 /// in scenarios has its name (`Fault.Kind`).
-///
-/// The order of the cases decides what a seed draws.
 package enum FaultKind: String, CaseIterable, Sendable {
     case kill, killAll, powerOff, powerOffAll, crashPoint
     case pause, slowNode
     case isolate, split, ring, oneWay, pair, dataCentre, hunt
     case resetLinks, halfOpen, slow
-    case clock, clocksLeap, clockDrift
-    case diskStall, slowDisk, failWrite, failSync, diskFull
-    case damage, wipe, emptied
+    case clock, clocksLeap, clockDrift, clocksBack, clocksWrongAtStart, days
+    case diskStall, slowDisk, slowReads, failWrite, failSync, diskFull
+    case damage, runDamage, wipe, emptied
     case restart, transfer
-    case burst, garbage, days
-    case slowReader
-    case clocksBack, clocksWrongAtStart
-    case slowReads, runDamage
+    case burst, garbage, slowReader
     case addNode, decommission, rebalance, cancel, death, unmount, comeBack
     case lostDisks, newEpoch, copiedBack, lostCities, returningDisk, interruptedRecovery, secondOperator, restore
 
@@ -27,6 +22,17 @@ package enum FaultKind: String, CaseIterable, Sendable {
     ]
     /// Only worlds with spare machines draw these.
     static let growth: [FaultKind] = [.addNode, .decommission, .rebalance, .cancel, .death, .unmount, .comeBack]
+    /// Any world may have these.
+    static let common = allCases.filter { !(growth + losses).contains($0) }
+}
+
+/// A number of faults to draw, each of one of these kinds.
+struct FaultGroup: Sendable, CustomStringConvertible {
+    var name: String
+    var count: Int
+    var kinds: [FaultKind]
+
+    var description: String { "\(count) \(name) faults of [\(kinds.map(\.rawValue).joined(separator: " "))]" }
 }
 
 /// One planned fault. All its random values are drawn here, so that a run without this fault is otherwise the same.
@@ -70,30 +76,27 @@ package struct PlannedFault: Sendable, CustomStringConvertible {
 
 extension WorldParameters {
     /// The faults of this world: those of its scenario, or else faults drawn from its seed, in order of time.
-    func plan() -> [PlannedFault] {
+    package func plan() -> [PlannedFault] {
         if let scenario { return scenario }
-        let usual = faultKinds.filter { !(FaultKind.growth + FaultKind.losses).contains($0) }
-        var plan = draw(faults, of: usual, seed: seed ^ 0xFA17_5C4E_D01E_0002)
-        plan += draw(growthFaults, of: faultKinds.filter(FaultKind.growth.contains), seed: seed ^ 0x6207_FA17)
-        let disasters: [FaultKind] = [.lostDisks, .lostDisks, .lostDisks, .newEpoch, .copiedBack]
-        plan += draw(losses, of: disasters + (hasBackup ? [.lostCities, .lostCities] : []), seed: seed ^ 0x1055_FA17)
+        var plan = faultGroups.flatMap(draw)
         plan += (0..<UInt64(min(earlyDays, seconds))).map {
-            PlannedFault(number: 0, kind: .days, at: $0 * 1_000_000, lasts: 0, node: 0, seed: seed &+ $0)
+            PlannedFault(number: 0, kind: .days, at: $0 * 1_000_000, lasts: 0, node: 0, seed: draws.hash("day \($0)"))
         }
         plan.sort { ($0.at, $0.seed) < ($1.at, $1.seed) }
         for index in plan.indices { plan[index].number = index }
         return plan
     }
 
-    private func draw(_ count: Int, of kinds: [FaultKind], seed: UInt64) -> [PlannedFault] {
-        var random = SeededRandom(seed: seed)
-        guard !kinds.isEmpty else { return [] }
-        return (0..<count).map { _ in
-            PlannedFault(
-                number: 0, kind: random.pick(kinds), at: random.below(UInt64(seconds) * 1_000_000),
-                // Between 10 milliseconds and 6 seconds.
-                lasts: random.pick([20_000, 200_000, 1_000_000, 3_000_000, 10_000_000]) / 2 + random.below(1_000_000),
-                node: Int(random.below(UInt64(machines))), seed: random.next())
+    private func draw(_ group: FaultGroup) -> [PlannedFault] {
+        (0..<group.count).map { number in
+            let fault = NamedDraws(seed: draws.hash("\(group.name) fault \(number)"))
+            // Between 10 milliseconds and 6 seconds. Most are short, so that the cluster works between dense faults.
+            let longest = fault.pick("longest", [200_000, 500_000, 1_000_000, 2_000_000, 6_000_000])
+            return PlannedFault(
+                number: 0, kind: fault.pick("kind", group.kinds),
+                at: UInt64(fault.number("at", 0...seconds * 1_000_000 - 1)),
+                lasts: UInt64(fault.number("lasts", 10_000...longest)), node: fault.number("node", 0...machines - 1),
+                seed: fault.hash("seed"))
         }
     }
 }

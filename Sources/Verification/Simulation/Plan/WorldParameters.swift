@@ -5,6 +5,8 @@ import SuanpanLogStore
 /// The properties of a world. They come from its seed or from the caller.
 package struct WorldParameters: Sendable {
     package var seed: UInt64
+    /// What the other properties were drawn for; `nil` = the caller has set them.
+    var profile: WorldProfile?
     package var nodes = 3
     /// Machines that operators may add to the cluster. Their ids follow those of the first nodes.
     package var spares = 0
@@ -29,14 +31,16 @@ package struct WorldParameters: Sendable {
     package var latency: UInt64 = 300
     var jitter: UInt64 = 300
     var syncLatency: UInt64 = 500
-    /// The wall clock at the start, in minutes after midnight in the calendar's time zone.
-    var startMinute: UInt64 = 12 * 60
+    /// The wall clock at the start, in seconds after midnight in the calendar's time zone.
+    var startSecond: UInt64 = 12 * 3_600
 
     // Log and ledger
     var segmentBytes = 1 << 20
     var checkpointBytes = 256 << 10
     package var snapshotChunk = 64 << 10
     var checkpointLagSegments: UInt64 = 4
+    /// Whether so few tables of old segments stay in memory that reads search them on disk.
+    var searchesTablesOnDisk = false
     var fingerprintMask = UInt64.max
     var retainedClosedDays = 2
     var products = ProductLimits()
@@ -65,6 +69,8 @@ package struct WorldParameters: Sendable {
     package var hasBills = false
     /// Whether payments name accounts, and operators block some of them and lift the blocks again.
     package var hasBlocks = false
+    /// Operators change a participant or a permission about every `changePace` × 0.2 s.
+    var changePace: UInt64 = 10
     /// While this many bytes wait for a subscriber, it gets nothing more.
     var feedWindow = 4_096
     /// Number of old records that a node looks at for subscribers in a tick.
@@ -81,13 +87,10 @@ package struct WorldParameters: Sendable {
     /// Whether some participants have euros. All others have yuan.
     package var hasTwoCurrencies = false
 
-    /// The kinds of faults in this world, and the number of faults.
-    package var faultKinds = FaultKind.allCases.filter { !(FaultKind.growth + FaultKind.losses).contains($0) }
-    package var faults = 12
-    /// The number of further faults, of the kinds in `FaultKind.growth`.
-    var growthFaults = 0
-    /// The number of further faults that end with a recovery.
-    var losses = 0
+    // Faults
+    var faultGroups = [FaultGroup(name: "common", count: 12, kinds: FaultKind.common)]
+    /// What may happen during a recovery.
+    var recoveryFaults: [FaultKind] = []
     /// Whether `suanpan backup` runs. Most recoveries then use it.
     package var hasBackup = false
     /// The number of further faults `days`, one in each of the first seconds.
@@ -98,6 +101,8 @@ package struct WorldParameters: Sendable {
     package var deadAfterSeconds: UInt32?
     /// The faults of a scenario, in any order. `nil` = the seed draws them.
     package var scenario: [PlannedFault]?
+    /// Runs at the start of the phase with faults.
+    var script: WorldScript?
     /// Percentage of participants whose net debit caps are so small that payments reach them.
     var poorParticipants: UInt64 = 20
 
@@ -107,113 +112,8 @@ package struct WorldParameters: Sendable {
         runOptions.scrubPeriod = .seconds(20)
     }
 
-    /// Draws all properties from the seed: sizes, speeds and the kinds of faults (swarm testing: Groce et al., ISSTA
-    /// 2012).
-    package static func drawn(seed: UInt64) -> WorldParameters {
-        var random = SeededRandom(seed: seed ^ 0x5EED_0FA1_7000_0001)
-        var it = WorldParameters(seed: seed)
-        it.nodes = random.pick([1, 3, 3, 3, 3, 4, 5, 5, 6, 7, 9])
-        it.replicas = random.pick([1, 3, 3, 3, 3, 5].filter { $0 <= it.nodes })
-        // The cost of a world grows with its replicas. So large clusters get few shards or little work.
-        let shardCounts: [Int] = it.nodes <= 5 ? [1, 2, 2, 3, 4, 4, 6] : [1, 2, 4, 8, 16]
-        it.shards = random.pick(shardCounts)
-        it.clients = Int(1 + random.below(4))
-        it.participants = Int(8 + random.below(60))
-        let rates: [Int] = it.nodes * it.shards > 24 ? [5, 10, 25] : [5, 20, 50, 100, 250]
-        it.rate = random.pick(rates)
-        it.tick = random.pick([4_000, 5_000, 7_000, 10_000])
-        it.iteration = random.pick([20, 100, 100, 500])
-        it.latency = random.pick([100, 300, 300, 1_000, 5_000])
-        it.jitter = random.pick([50, 300, 1_000, 5_000])
-        it.syncLatency = random.pick([100, 500, 500, 2_000, 5_000])
-        // Noon, shortly before a day opens, or shortly before a day closes.
-        it.startMinute = random.pick([720, 720, 1_379, 119])
-        it.segmentBytes = random.pick([256, 512, 1_024]) << 10
-        it.checkpointBytes = random.pick([16, 64, 256, 1_024]) << 10
-        it.snapshotChunk = random.pick([700, 4_096, 65_536])
-        it.checkpointLagSegments = random.pick([1, 4])
-        it.fingerprintMask = random.below(8) == 0 ? (1 << 12) - 1 : .max
-        it.retainedClosedDays = random.pick([0, 1, 2])
-        // These are drawn further down, so that older seeds keep their worlds.
-        let later: [FaultKind] =
-            [.slowReader, .clocksBack, .clocksWrongAtStart, .slowReads, .runDamage] + FaultKind.growth
-            + FaultKind.losses
-        it.faultKinds = FaultKind.allCases.filter { !later.contains($0) && random.below(5) < 2 }
-        it.faults = Int(random.below(30))
-        it.isBeyondBudget = random.below(10) == 0
-        it.poorParticipants = random.pick([0, 20, 60])
-        if random.below(5) < 2 { it.faultKinds.append(.slowReader) }
-        it.entryRecords = random.pick([Limits.maximumRecords, Limits.maximumRecords, 16, 5])
-        it.hasSubscriber = random.below(3) > 0
-        it.banks = random.pick([1, 1, 1, 2])
-        it.hasSettlement = random.below(8) > 0
-        // A cut-off costs each shard a message to every other one.
-        let isLarge = it.nodes * it.shards > 24
-        it.schedule = random.pick(isLarge ? [0, 5, 10] : [0, 0, 1, 3])
-        it.cutOffPace = random.pick(isLarge ? [20, 50] : [1, 5, 20])
-        // With fingerprints of 12 bits, a day may have no free id left for a deposit.
-        it.isPrefunded = random.below(3) == 0 && it.hasSettlement && it.fingerprintMask == .max
-        it.products = ProductLimits(&random)
-        it.hasTwoCurrencies = random.oneIn(5)
-        if random.oneIn(4), it.shards > 1 { it.drawLosses() }
-        it.hasHostile = random.oneIn(2)
-        it.hasProfiles = random.oneIn(3)
-        it.hasFetches = random.oneIn(2)
-        // The seeds that find the other known bugs are not among these, so they keep their worlds.
-        it.hasBills = [4, 7].contains(seed % 8)
-        it.hasBlocks = [0, 4].contains(seed % 7)
-        var clockRandom = SeededRandom(seed: seed ^ 0xC10C_BAC4)
-        if clockRandom.oneIn(3) { it.faultKinds.append(.clocksBack) }
-        if clockRandom.oneIn(6) { it.faultKinds.append(.clocksWrongAtStart) }
-        it.drawRuns()
-        it.drawGrowth()
-        return it
-    }
-
-    /// About a third of the worlds grow and shrink. Moves take time, so these are the smaller ones.
-    private mutating func drawGrowth() {
-        var random = SeededRandom(seed: seed ^ 0x6207_0047)
-        interruptsFounding = random.oneIn(4)
-        guard random.below(5) < 2, nodes <= 7, shards <= 6 else { return }
-        spares = min(Int(random.within(1...3)), 9 - nodes)
-        growthFaults = Int(random.within(2...9))
-        faultKinds += [.addNode, .decommission] + FaultKind.growth.dropFirst(2).filter { _ in random.below(5) < 3 }
-        if !faultKinds.contains(.days), random.oneIn(3) { faultKinds.append(.days) }
-        // Then every longer fault moves replicas.
-        if random.oneIn(2) { deadAfterSeconds = UInt32(random.within(1...4)) }
-        // In one city every node can take every replica.
-        if random.oneIn(2) { sites = (1...machines).map { (city: "city-0", dataCentre: "dc-\($0 % 6)") } }
-        // Only after its leader has compacted the log does a new replica need a snapshot, old entries and runs.
-        guard random.oneIn(4) else { return }
-        (earlyDays, retainedClosedDays, hasSettlement, schedule) = (5, min(retainedClosedDays, 1), true, 1)
-        (segmentBytes, checkpointBytes, checkpointLagSegments) = (256 << 10, 16 << 10, 1)
-    }
-
-    private mutating func drawLosses() {
-        var random = SeededRandom(seed: seed ^ 0x1055_0049)
-        losses = Int(random.within(1...4))
-        faultKinds += [.interruptedRecovery, .secondOperator].filter { _ in random.oneIn(2) }
-        hasBackup = random.oneIn(2)
-    }
-
+    var draws: NamedDraws { NamedDraws(seed: seed) }
     var machines: Int { nodes + spares }
-
-    private mutating func drawRuns() {
-        var random = SeededRandom(seed: seed ^ 0x2055_0F1D)
-        // Each run costs every replica two files. So a busy shard gets larger ones.
-        let recordsPerSecond = rate / shards
-        runRecords = random.pick([4, 8, 16, 32, 64].filter { $0 * 2 >= min(recordsPerSecond, 128) })
-        runOptions.fanIn = random.pick([2, 3, 4, 8])
-        runOptions.levels = [2: 7, 3: 5, 4: 4][runOptions.fanIn] ?? 3
-        runOptions.filterBits = random.pick([1, 4, 20])
-        // One request can fill many of these memtables.
-        runOptions.memtableWeight = 1
-        // An id above its ceiling is not compared with the runs, so its collisions there would go unnoticed.
-        ceilings = fingerprintMask == .max ? random.pick([1, 4, 64]) : 0
-        horizonDelay = .milliseconds(random.pick([0, 0, 100, 1_000]))
-        sequences = random.pick(Sequences.allCases)
-        faultKinds += [.slowReads, .runDamage].filter { _ in random.below(5) < 2 }
-    }
 
     /// With two currencies, participants 7, 8, 11, 12, 15, 16 and so on have euros.
     func currency(of participant: ParticipantID) -> UInt16 {
@@ -237,8 +137,11 @@ package struct WorldParameters: Sendable {
         var options = NodeLog.Options()
         options.segmentBytes = segmentBytes
         options.batchBytes = segmentBytes / 4
-        // So reads search the tables of old segments on disk.
-        if seed % 2 == 1 { (options.searchedRows, options.recentTables, options.loadedTables) = (4, 1, 1) }
+        if searchesTablesOnDisk {
+            options.searchedRows = 4
+            options.recentTables = 1
+            options.loadedTables = 1
+        }
         return options
     }
 
@@ -252,13 +155,15 @@ package struct WorldParameters: Sendable {
 
     /// All properties in one line.
     package var summary: String {
-        let kinds = faultKinds.map { "\($0)" }.joined(separator: " ")
         var parts = ["nodes \(nodes)", "shards \(shards)", "replicas \(replicas)", "participants \(participants)"]
         parts += ["clients \(clients)", "\(rate) requests/s", "\(seconds) s", "tick \(tick) µs"]
         parts += ["latency \(latency)+\(jitter) µs", "sync \(syncLatency) µs", "segments \(segmentBytes >> 10) KiB"]
-        parts += ["checkpoints \(checkpointBytes >> 10) KiB", "faults \(faults) of [\(kinds)]"]
+        parts += ["checkpoints \(checkpointBytes >> 10) KiB"]
+        if let profile { parts.insert("profile \(profile)", at: 0) }
+        parts += scenario.map { ["\($0.count) faults"] } ?? faultGroups.map(\.description)
+        parts += recoveryFaults.map(\.rawValue)
         parts += ["runs of \(runRecords), merged by \(runOptions.fanIn)", "\(sequences) sequences"]
-        if spares > 0 { parts.append("\(spares) spare machines, \(growthFaults) faults of growth") }
+        if spares > 0 { parts.append("\(spares) spare machines") }
         if let deadAfterSeconds { parts.append("dead after \(deadAfterSeconds) s") }
         if earlyDays > 0 { parts.append("early days") }
         if interruptsFounding { parts.append("an interrupted founding") }
@@ -268,24 +173,14 @@ package struct WorldParameters: Sendable {
         if banks > 0 { parts.append(banks == 1 ? "a bank" : "\(banks) banks") }
         if hasHostile { parts.append("a hostile participant") }
         if hasSettlement { parts.append(schedule > 0 ? "cut-offs every \(schedule) s" : "cut-offs by hand") }
-        if hasProfiles { parts.append("profiles") }
+        if hasProfiles { parts.append("profiles of participants") }
         if hasFetches { parts.append("fetches") }
         if hasBills { parts.append("bills") }
         if hasBlocks { parts.append("blocks") }
         if isPrefunded { parts.append("prefunded") }
         if hasTwoCurrencies { parts.append("two currencies") }
-        if losses > 0 { parts.append("\(losses) losses") }
         if hasBackup { parts.append("a backup") }
         if isBeyondBudget { parts.append("beyond the budget") }
         return parts.joined(separator: ", ")
-    }
-}
-
-extension SeededRandom {
-    mutating func pick<T>(_ list: [T]) -> T { list[Int(below(UInt64(list.count)))] }
-    /// True once in `n` times, on average.
-    mutating func oneIn(_ n: UInt64) -> Bool { below(n) == 0 }
-    mutating func within(_ range: ClosedRange<UInt64>) -> UInt64 {
-        range.lowerBound + below(range.upperBound - range.lowerBound + 1)
     }
 }

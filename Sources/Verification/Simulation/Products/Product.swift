@@ -26,9 +26,9 @@ extension SimulatedWorkload {
 }
 
 extension ProductLimits {
-    init(_ random: inout SeededRandom) {
+    init(_ draws: NamedDraws) {
         // With 1, a payment cannot be refunded any more when the next business day opens.
-        self.init(refundDays: random.pick([1, 2, Limits.refundDays]))
+        self.init(refundDays: draws.pick("refundDays", [1, 2, Limits.refundDays]))
     }
 }
 

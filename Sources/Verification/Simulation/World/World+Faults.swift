@@ -157,12 +157,7 @@ extension World {
                 self.kickWires()
             }
         case .garbage: sendGarbage(fault, &random)
-        case .days:
-            let span = (1 + random.below(3)) * 86_400_000_000
-            wallStart = WallTime(wallStart.rawValue + span)
-            sleptAt = now
-            checker.slept(microseconds: span)
-            for one in machines { one.sleep(microseconds: span) }
+        case .days: sleep(days: random.within(1...3))
         case .addNode: addNode(fault, &random)
         case .decommission: decommission(fault, &random)
         case .rebalance: rebalance(fault, &random)
@@ -181,6 +176,15 @@ extension World {
         // They happen during a recovery.
         case .returningDisk, .interruptedRecovery, .secondOperator, .restore: break
         }
+    }
+
+    /// All machines sleep, while their clocks continue.
+    func sleep(days: UInt64) {
+        let span = days * 86_400_000_000
+        wallStart = WallTime(wallStart.rawValue + span)
+        sleptAt = now
+        checker.slept(microseconds: span)
+        for one in machines { one.sleep(microseconds: span) }
     }
 
     /// Calls `body` after the fault's time or a pause, or at the end of the safety phase.
@@ -302,7 +306,7 @@ extension World {
 
     private func damage(_ fault: PlannedFault, _ random: inout SeededRandom) {
         guard let machine = victim(&random) else { return }
-        if fault.kind == .runDamage, fault.number % 4 == 0 { return removeRuns(of: machine) }
+        if fault.kind == .runDamage, random.oneIn(4) { return removeRuns(of: machine) }
         let kind = random.pick(DiskDamage.allCases)
         for _ in 0...random.below(3) {
             let disk = machine.disk

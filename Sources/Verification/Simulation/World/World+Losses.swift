@@ -157,7 +157,7 @@ extension World {
             startRecovery()
             disaster.startsAt = now + 1_000_000
         }
-        if disaster.commands.count == 1, !isHealing, parameters.faultKinds.contains(.secondOperator),
+        if disaster.commands.count == 1, !isHealing, parameters.recoveryFaults.contains(.secondOperator),
             disaster.wantsRecovery, disaster.random.oneIn(4)
         {
             strikes(.secondOperator)
@@ -182,7 +182,7 @@ extension World {
             backup: verified?.content, isForced: disaster.isForced, recorded: disaster.recorded,
             number: disaster.random.next() | 1,
             now: MonotonicTime(rawValue: now * 1_000))
-        let dies = !isHealing && parameters.faultKinds.contains(.interruptedRecovery) && disaster.random.oneIn(2)
+        let dies = !isHealing && parameters.recoveryFaults.contains(.interruptedRecovery) && disaster.random.oneIn(2)
         let steps = dies ? Int(disaster.random.within(1...(verified == nil ? 4 : 12) * UInt64(machines.count))) : nil
         disaster.commands.append(SimulatedRecovery(recovery, backup: verified, diesAfter: steps))
     }

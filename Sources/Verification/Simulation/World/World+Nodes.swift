@@ -42,7 +42,7 @@ extension World {
     private func startEngine(_ machine: Machine, as replica: ReplicaID, _ map: ClusterMap) {
         machine.leap = 0
         machine.mayDistrustClock = sleptAt != nil || startError != 0
-        let seed = parameters.seed &* 31 &+ UInt64(machine.position) &* 1_000_003 &+ UInt64(machine.life)
+        let seed = parameters.draws.hash("node \(machine.position), process \(machine.life)")
         var secretRandom = SeededRandom(seed: seed ^ 0x5EC2E7)
         var configuration = EngineConfiguration(
             replica: replica, map: map, seed: seed, secret: ClusterSecret(using: &secretRandom),
@@ -224,8 +224,7 @@ extension World {
     /// Sometimes moves the leadership when a snapshot starts. The new leader may still have the entries and be faster
     /// than the snapshot.
     private func maySnapshotLoseItsSender(_ shard: ShardID) {
-        guard !isHealing, parameters.faultKinds.contains(where: { $0 == .transfer || $0 == .hunt }),
-            faultRandom.oneIn(2)
+        guard !isHealing, plan.contains(where: { $0.kind == .transfer || $0.kind == .hunt }), faultRandom.oneIn(2)
         else { return }
         strikes(.transfer)
         orderTransfer(shard, to: nil)

@@ -86,6 +86,7 @@ extension World {
             queue.push(.fault(place), at: safetyStart + fault.at)
         }
         waiting = plan.indices.filter { plan[$0].after != nil }
+        if let script = parameters.script { play(script) }
         _ = run(until: safetyStart + UInt64(parameters.seconds) * 1_000_000)
     }
 

@@ -105,7 +105,7 @@ extension World {
     }
 
     /// Whether the committed membership of a shard has the node's present disk as a voter.
-    private func votes(_ machine: Machine, in shard: ShardID) -> Bool {
+    func votes(_ machine: Machine, in shard: ShardID) -> Bool {
         machine.replica.map(checker.members[shard.position].isVoter) ?? false
     }
 

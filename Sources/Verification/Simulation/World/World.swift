@@ -83,11 +83,10 @@ package final class World {
         self.omitted = omitted
         plan = parameters.plan()
         newWork = NewWork(shards: parameters.shards)
-        let seed = parameters.seed
-        networkRandom = SeededRandom(seed: seed ^ 0x0E7)
-        diskRandom = SeededRandom(seed: seed ^ 0xD15C)
-        faultRandom = SeededRandom(seed: seed ^ 0xFA17)
-        var random = SeededRandom(seed: seed ^ 0x3A9E)
+        let draws = parameters.draws
+        networkRandom = draws.stream("network")
+        diskRandom = draws.stream("disks")
+        faultRandom = draws.stream("faults")
         let sites = parameters.sites
         let all = (1...parameters.machines).map { n in
             let site = sites.isEmpty ? (city: "city-\(n % 3)", dataCentre: "dc-\(n % 6)") : sites[n - 1]
@@ -98,7 +97,7 @@ package final class World {
         let nodes = Array(all.prefix(parameters.nodes))
         do throws(PlacementError) {
             topology = ClusterTopology(
-                cluster: ClusterID(high: 0x5155_414E_5041_4E00, low: seed), nodes: nodes,
+                cluster: ClusterID(high: 0x5155_414E_5041_4E00, low: parameters.seed), nodes: nodes,
                 placements: try Placement.spread(
                     shardCount: parameters.shards, replicas: parameters.replicas, nodes: nodes),
                 slots: SlotMap(shardCount: parameters.shards))
@@ -109,11 +108,11 @@ package final class World {
             topology: topology, fingerprintMask: parameters.fingerprintMask, closedDays: parameters.retainedClosedDays,
             limits: parameters.products)
         let start = topology.calendar.start(of: BusinessDay(20_780))
-        wallStart = WallTime(start.rawValue + parameters.startMinute * 60_000_000 + 30_000_000)
+        wallStart = WallTime(start.rawValue + parameters.startSecond * 1_000_000)
         machines = all.indices.map {
             Machine(
                 position: $0, site: all[$0], isInstalled: $0 < nodes.count,
-                monotonicBase: 1_000_000_000 + random.below(1 << 40))
+                monotonicBase: 1_000_000_000 + draws.hash("clock \($0)") % (1 << 40))
         }
         var roles = [SimulatedClient.Role](repeating: .payer, count: parameters.clients) + [.office]
         if parameters.hasSubscriber { roles.append(.subscriber) }
@@ -121,16 +120,17 @@ package final class World {
         if parameters.hasHostile { roles.append(.hostile) }
         if parameters.hasSettlement { roles.append(.agent) }
         network = SimulatedNetwork(ends: all.count + roles.count)
-        simulatedOperator = SimulatedOperator(parameters: parameters, seed: random.next())
-        cutOffs = SimulatedCutOffs(parameters: parameters, seed: seed ^ 0xC07_0FF)
-        disaster = Disaster(random: SeededRandom(seed: seed ^ 0x1055))
-        backup = parameters.hasBackup ? SimulatedBackup(seed: seed ^ 0xBAC_4B) : nil
+        simulatedOperator = SimulatedOperator(parameters: parameters, seed: draws.hash("operator"))
+        cutOffs = SimulatedCutOffs(parameters: parameters, seed: draws.hash("cut-offs"))
+        disaster = Disaster(random: draws.stream("disaster"))
+        backup = parameters.hasBackup ? SimulatedBackup(seed: draws.hash("backup")) : nil
         mapEditor = SimulatedMapEditor(topology, parameters)
         for second in all.indices {
             for first in all.indices where first != second {
                 links.append(PeerLink(first: first, second: second))
             }
         }
+        var random = draws.stream("victims")
         // They are a minority of every shard's replicas, unless the world may exceed the fault budget.
         victims =
             parameters.isBeyondBudget
@@ -138,8 +138,8 @@ package final class World {
             : Self.draw(parameters.budget, of: Array(nodes.indices), &random)
         let recent = RecentPayments()
         for (number, role) in roles.enumerated() {
-            clients.append(
-                SimulatedClient(number: number, role: role, world: self, recent: recent, seed: random.next()))
+            let seed = draws.hash("client \(number)")
+            clients.append(SimulatedClient(number: number, role: role, world: self, recent: recent, seed: seed))
         }
         checker.hasGoneBack = { [unowned self] in historyHasGoneBack() }
     }
