@@ -20,9 +20,9 @@ struct NewWorkTests {
         }
         work.answered(decision(1, .accepted))
         work.answered(decision(2, .dayNotOpen))
-        #expect(work.missing == ["shard 2 accepted none of 10 new payments"])
+        #expect(work.missing == ["shard 2 accepted none of 10 new payments"] && !work.isDone)
         work.answered(decision(2, .accepted))
-        #expect(work.missing.isEmpty)
+        #expect(work.missing.isEmpty && work.isDone)
     }
 
     @Test("does not come from duplicates")

@@ -1,4 +1,6 @@
+import Foundation
 import SuanpanSimulation
+import SuanpanTestKit
 import Testing
 
 @Suite("A simulation that fails")

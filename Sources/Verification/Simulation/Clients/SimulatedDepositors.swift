@@ -41,7 +41,7 @@ struct SimulatedDepositors {
     /// Perhaps a participant deposits, withdraws, or runs out of money. Called about a hundred times in a simulated
     /// second.
     mutating func visit(_ bank: inout CentralBank, on day: BusinessDay, at time: WallTime) {
-        guard !savings.isEmpty || hasVisitors && random.oneIn(20) else { return }
+        guard !savings.isEmpty || hasVisitors && random.oneIn(parameters.cashPace) else { return }
         let busy = bank.openTransfers.map { ParticipantID($0.participant) }
         var (owner, amount, isWithdrawal) = (random.pick(owners), random.within(1...200_000), random.oneIn(2))
         if !savings.isEmpty {
@@ -50,7 +50,8 @@ struct SimulatedDepositors {
             isWithdrawal = false
         } else if busy.contains(owner) {
             return
-        } else if mayDefault, random.oneIn(20) {
+        } else if mayDefault, random.oneIn(400 / parameters.cashPace) {
+            // About every four seconds, at any pace.
             bank.behaviour.short = [owner.rawValue]
         } else if isWithdrawal, (1...1_000_000).contains(bank.money(of: owner)), random.oneIn(2) {
             // Some want everything, although they may need it for windows that are not settled.

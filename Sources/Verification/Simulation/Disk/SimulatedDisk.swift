@@ -271,6 +271,13 @@ final class SimulatedDisk: DiskView {
         return "\(kind) in \(name) at \(offset)"
     }
 
+    /// Damages a file where it first has these bytes.
+    func flipBit(inFirst bytes: [UInt8], of name: FileName) {
+        files[name]?.damage { contents in
+            if let at = contents.indices.first(where: { contents[$0...].starts(with: bytes) }) { contents[at] ^= 1 }
+        }
+    }
+
     private var newestSegment: FileName? { names.last { if case .segment = $0 { true } else { false } } }
 
     /// Chooses any file, or one that the next start must read: the newest segment or a checkpoint.

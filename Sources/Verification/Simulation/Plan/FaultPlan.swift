@@ -31,6 +31,8 @@ struct FaultGroup: Sendable, CustomStringConvertible {
     var name: String
     var count: Int
     var kinds: [FaultKind]
+    /// Whether they begin only in the second half of the time with faults.
+    var isLate = false
 
     var description: String { "\(count) \(name) faults of [\(kinds.map(\.rawValue).joined(separator: " "))]" }
 }
@@ -88,13 +90,14 @@ extension WorldParameters {
     }
 
     private func draw(_ group: FaultGroup) -> [PlannedFault] {
-        (0..<group.count).map { number in
+        let span = seconds * 1_000_000
+        return (0..<group.count).map { number in
             let fault = NamedDraws(seed: draws.hash("\(group.name) fault \(number)"))
             // Between 10 milliseconds and 6 seconds. Most are short, so that the cluster works between dense faults.
             let longest = fault.pick("longest", [200_000, 500_000, 1_000_000, 2_000_000, 6_000_000])
             return PlannedFault(
                 number: 0, kind: fault.pick("kind", group.kinds),
-                at: UInt64(fault.number("at", 0...seconds * 1_000_000 - 1)),
+                at: UInt64(fault.number("at", (group.isLate ? span / 2 : 0)...span - 1)),
                 lasts: UInt64(fault.number("lasts", 10_000...longest)), node: fault.number("node", 0...machines - 1),
                 seed: fault.hash("seed"))
         }

@@ -82,6 +82,8 @@ package struct WorldParameters: Sendable {
     /// Seconds between two cut-offs; 0 = operators cut off by hand, about every `cutOffPace` × 0.2 s.
     package var schedule: UInt32 = 0
     var cutOffPace: UInt64 = 10
+    /// A participant deposits or withdraws about every `cashPace` × 10 ms.
+    var cashPace: UInt64 = 20
     /// Whether participants have a net debit cap of 0, so that they pay only what they have prefunded.
     package var isPrefunded = false
     /// Whether some participants have euros. All others have yuan.

@@ -39,9 +39,10 @@ extension WorldParameters {
         drawStorage()
         drawBusiness()
         drawFaults(dense: profile.faultKinds)
-        if nodes <= 7, shards <= 6, chance("hasGrowth", 20, [.consensus: 60, .days: 50]) { drawGrowth() }
+        if nodes <= 7, shards <= 6, chance("hasGrowth", 20, [.consensus: 60, .days: 70]) { drawGrowth() }
         if shards > 1, chance("hasLosses", 4, [.losses: 100]) { drawLosses() }
-        if shards <= 6, chance("hasEarlyDays", 5, [.days: 60]) { compactEarly() }
+        if shards <= 6, chance("hasEarlyDays", 5, [.days: 70]) { compactEarly() }
+        if !isLarge, chance("hasSlowLookUps", 0, [.ledger: 35]) { slowDownLookUps() }
     }
 
     /// True in `usual` percent of the worlds, except in the profiles that have a percentage of their own.
@@ -77,7 +78,7 @@ extension WorldParameters {
     }
 
     private mutating func drawStorage() {
-        segmentBytes = draws.pick("segmentBytes", [256, 512, 1_024]) << 10
+        segmentBytes = draws.pick("segmentBytes", [256, 512, 1_024] + (profile == .damage ? [4_096] : [])) << 10
         checkpointBytes = draws.pick("checkpointBytes", [4, 16, 16, 64, 256, 1_024]) << 10
         snapshotChunk = draws.pick("snapshotChunk", [700, 4_096, 65_536])
         checkpointLagSegments = draws.pick("checkpointLagSegments", [1, 4])
@@ -115,6 +116,7 @@ extension WorldParameters {
         hasFetches = chance("hasFetches", 50, [.ledger: 75])
         hasBills = chance("hasBills", 20, [.ledger: 60])
         hasBlocks = chance("hasBlocks", 20, [.ledger: 60])
+        cashPace = chance("hasBusyDepositors", 10, [.losses: 70]) ? 4 : 20
         changePace = chance("hasBusyOperators", 10, [.ledger: 75]) ? 1 : 10
     }
 
@@ -150,9 +152,18 @@ extension WorldParameters {
         seconds = max(seconds, 15)
     }
 
+    /// Many requests wait for a page, while the others raise the horizon.
+    private mutating func slowDownLookUps() {
+        rate = max(rate, 100)
+        runRecords = 8
+        horizonDelay = .milliseconds(0)
+        addFaults("look-up", 6...12, of: [.slowReads])
+    }
+
     /// Only after its leader has compacted the log does a new replica need a snapshot, old entries and runs.
     private mutating func compactEarly() {
         earlyDays = 5
+        for group in faultGroups.indices where faultGroups[group].name == "growth" { faultGroups[group].isLate = true }
         retainedClosedDays = min(retainedClosedDays, 1)
         hasSettlement = true
         schedule = 1

@@ -24,6 +24,9 @@ package struct NewWork {
         }
     }
 
+    /// Whether every shard has got enough new payments, and has accepted one.
+    package var isDone: Bool { sent.indices.dropFirst().allSatisfy { sent[$0] >= Self.enough && accepted[$0] > 0 } }
+
     /// At least one of this many new payments must be accepted. Only few payments are wrong on purpose.
     private static let enough = 10
 

@@ -273,7 +273,7 @@ extension World {
     }
 
     /// The first node that believes to lead this group.
-    private func leader(of shard: ShardID, except other: Int? = nil) -> Int? {
+    func leader(of shard: ShardID, except other: Int? = nil) -> Int? {
         machines.indices.first { node in
             node != other
                 && machines[node].engine?.groupStatuses().contains { $0.shard == shard && $0.part == .leader } ?? false
@@ -306,17 +306,18 @@ extension World {
 
     private func damage(_ fault: PlannedFault, _ random: inout SeededRandom) {
         guard let machine = victim(&random) else { return }
-        if fault.kind == .runDamage, random.oneIn(4) { return removeRuns(of: machine) }
+        if fault.kind == .runDamage, random.oneIn(4) {
+            // All nodes restart, so that this one may win an election before it has fetched its runs.
+            for one in machines { crash(one, power: false, downFor: 1_000) }
+            return eraseRuns(of: machine)
+        }
         let kind = random.pick(DiskDamage.allCases)
         for _ in 0...random.below(3) {
             let disk = machine.disk
             guard let what = fault.kind == .damage ? disk.damage(kind, &random) : disk.damageRun(kind, &random) else {
                 continue
             }
-            machine.isDamaged = true
-            strikes(fault.kind)
-            trace.add(.fault, at: now, node: machine.position, 0, what)
-            checker.damaged(machine.node)
+            noteDamage(of: machine, fault.kind, what)
         }
         // A process notices damage when it reads the data, at the latest at its next start.
         if machine.isDamaged, random.below(4) > (fault.kind == .damage ? 0 : 2) {
@@ -324,13 +325,15 @@ extension World {
         }
     }
 
-    /// All nodes restart, so that this one may win an election before it has fetched its runs.
-    private func removeRuns(of machine: Machine) {
-        for one in machines { crash(one, power: false, downFor: 1_000) }
+    func eraseRuns(of machine: Machine) {
         machine.disk.eraseRuns()
+        noteDamage(of: machine, .runDamage, "all runs removed")
+    }
+
+    func noteDamage(of machine: Machine, _ kind: FaultKind, _ text: String) {
         machine.isDamaged = true
-        strikes(.runDamage)
-        trace.add(.fault, at: now, node: machine.position, 0, "all runs removed")
+        strikes(kind)
+        trace.add(.fault, at: now, node: machine.position, 0, text)
         checker.damaged(machine.node)
     }
 

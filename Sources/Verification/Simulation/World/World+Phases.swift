@@ -28,7 +28,8 @@ extension World {
     /// A node receives one replica at a time, so the moves of a world with spare machines may take longer.
     private static let movingTime: UInt64 = 180_000_000
     private static let setUpTime: UInt64 = 20_000_000
-    private static let newWorkSeconds: UInt64 = 8
+    /// How long new payments are sent after the faults. In between, they end when every shard has accepted some.
+    private static let newWorkSeconds: ClosedRange<UInt64> = 2...8
     private static let liveness =
         "within 60 s after the last fault everything works, every outcome is known, and every window is settled"
 
@@ -167,12 +168,13 @@ extension World {
         newWork = NewWork(shards: parameters.shards)
         let limit = now + Self.healingTime
         for client in clients where client.role == .payer {
-            client.workload.surge = NewWork.surge(parameters, seconds: Self.newWorkSeconds)
+            client.workload.surge = NewWork.surge(parameters, seconds: Self.newWorkSeconds.upperBound)
             client.workload.isPaying = true
         }
         simulatedOperator.isRestoring = true
         cutOffs.begin()
-        _ = run(until: now + Self.newWorkSeconds * 1_000_000)
+        _ = run(until: healingStart + Self.newWorkSeconds.lowerBound * 1_000_000)
+        _ = run(until: healingStart + Self.newWorkSeconds.upperBound * 1_000_000) { self.newWork.isDone }
         for client in clients { client.workload.isPaying = false }
         simulatedOperator.isRestoring = false
         cutOffs.end()

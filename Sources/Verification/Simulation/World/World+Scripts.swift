@@ -1,0 +1,226 @@
+import SuanpanClearingModel
+import SuanpanRaft
+
+/// The steps of each `WorldScript`.
+extension World {
+    private struct MissedEvent: Error { let event: String }
+
+    /// The shard that the scripts aim at.
+    private var shard: ShardID { ShardID(1) }
+
+    func play(_ script: WorldScript) {
+        // The operators and the settlement agent cause no faults of their own.
+        simulatedOperator.isChanging = false
+        clients.last?.agent?.beginLiveness()
+        do throws(MissedEvent) {
+            try waitForDecisions(50)
+            switch script {
+            case .leaderRemovesItself: try crashLeavingLeader()
+            case .daysCloseOutOfOrder: try closeDaysOutOfOrder()
+            case .replicaReturnsAtOnce: try takeReplicaBack()
+            case .staleLeaderReturns: try bringStaleLeaderBack()
+            case .leaderInheritsMove: try crashLeaderBeforeMove()
+            case .repairedReplicaRestarts: try restartAroundRepair()
+            case .onlyCheckpointsRemain: try eraseLogOfLeader()
+            case .leaderLosesRuns: try eraseRunsOfLeader()
+            case .replicaWithoutRunsLeads: try electReplicaWithoutRuns()
+            case .creditsOvertakeCutOff: try delayCutOffs()
+            }
+        } catch {
+            if violation == nil { fail("Script", "each event of a script comes within 60 s", "missed: \(error.event)") }
+        }
+    }
+
+    // MARK: Events
+
+    /// Runs the world up to the first step after which the event has happened.
+    private func wait(_ event: String, _ hasHappened: () -> Bool) throws(MissedEvent) {
+        guard run(until: now + 60_000_000, pause: 0, hasHappened) else { throw MissedEvent(event: event) }
+        trace.add(.notice, at: now, node: 0, 0, "script: \(event)")
+    }
+
+    private func waitForDecisions(_ count: Int) throws(MissedEvent) {
+        let goal = latencies.count + count
+        try wait("\(count) more payments are decided") { latencies.count >= goal }
+    }
+
+    private func waitForLeader() throws(MissedEvent) -> Machine {
+        func leader() -> Machine? { machines.first { raft(on: $0)?.role == .leader } }
+        try wait("the shard has a leader") { leader() != nil }
+        return leader()!
+    }
+
+    /// The node's replica of the shard; `nil` if it does not run.
+    private func raft(on machine: Machine) -> RaftInspection? {
+        guard let engine = machine.engine, engine.isRunning else { return nil }
+        return (0..<engine.inspectedGroups).lazy.map(engine.inspectGroup).first { $0.shard == shard }?.raft
+    }
+
+    /// Blocks both directions, until `reconnect` or the liveness phase.
+    private func separate(_ machine: Machine, from others: [Machine]) {
+        for other in others where other !== machine {
+            network.block(machine.position, other.position, by: 1)
+            network.block(other.position, machine.position, by: 1)
+        }
+    }
+
+    private func reconnect() {
+        network.heal()
+        kickWires()
+    }
+
+    /// Separates the leader from its followers, until its disk has entries that they lack.
+    private func strandLeader(entries: Int) throws(MissedEvent) -> Machine {
+        let leader = try waitForLeader()
+        let goal = raft(on: leader)!.lastIndex + entries
+        separate(leader, from: machines)
+        try wait("the leader has entries of its own") { raft(on: leader)?.durableIndex ?? .zero >= goal }
+        return leader
+    }
+
+    // MARK: Elections and moves
+
+    private func bringStaleLeaderBack() throws(MissedEvent) {
+        let first = try strandLeader(entries: 6)
+        // The crash also drops the messages that wait for this node.
+        crash(first, power: false, downFor: nil)
+        // Without payments, the logs of the others stay short.
+        for client in machines.count..<network.ends {
+            for node in machines.indices { network.block(client, node, by: 1) }
+        }
+        let second = try waitForLeader()
+        try wait("the second leader has committed") { raft(on: second).map { $0.commit == $0.lastIndex } ?? false }
+        crash(second, power: false, downFor: 1_000)
+        _ = try waitForLeader()
+        reconnect()
+        start(first)
+        try wait("the first leader follows") { raft(on: first)?.leader != nil }
+    }
+
+    private func crashLeaderBeforeMove() throws(MissedEvent) {
+        let spare = machines[3]
+        let first = machine(topology.placements[shard.position].preferredLeader)
+        try wait("the shard and the directory have different leaders") {
+            leader(of: shard) == first.position && leader(of: .directory) ?? first.position != first.position
+        }
+        // So this leader cannot begin the move.
+        separate(first, from: [spare])
+        add([spare], after: 1_000, rebalance: false)
+        mapEditor.append(.decommission([machines.first { $0 !== first }!.node]), as: .decommission)
+        try wait("all nodes know of the move") {
+            machines.allSatisfy { $0.engine?.map.wanted(shard).contains(spare.node) == true }
+        }
+        crash(first, power: false, downFor: nil)
+        let second = try waitForLeader()
+        // A leader looks for moves more often than that.
+        for one in machines where one !== second { one.diskStalledUntil = now + 400_000 }
+        try wait("the move begins") { checker.members[shard.position].replica(on: spare.node) != nil }
+    }
+
+    private func crashLeavingLeader() throws(MissedEvent) {
+        let leader = machines[0]
+        let successor = machines[1]
+        add([successor], after: 1_000, rebalance: false)
+        mapEditor.append(.decommission([leader.node]), as: .decommission)
+        try wait("the successor is promoted") { leader.engine?.membership(of: shard).voters.count == 2 }
+        // The successor falls behind, so the leader cannot hand over.
+        successor.syncDelay = 100_000
+        try wait("the promotion is committed") { votes(successor, in: shard) }
+        successor.syncDelay = 0
+        successor.diskStalledUntil = .max
+        try wait("the leader has logged its removal") {
+            guard let raft = raft(on: leader) else { return false }
+            return raft.role == .leader && raft.durableIndex >= raft.membershipIndex
+                && leader.engine?.membership(of: shard).voters.count == 1
+        }
+        for machine in machines { crash(machine, power: true, downFor: 100_000) }
+        successor.diskStalledUntil = 0
+    }
+
+    private func takeReplicaBack() throws(MissedEvent) {
+        let leaver = machines[2]
+        let spare = machines[3]
+        let shards = topology.placements.map(\.shard)
+        add([spare], after: 1_000, rebalance: false)
+        mapEditor.append(.decommission([leaver.node]), as: .decommission)
+        try wait("a replica is removed") { leaver.engine!.inspectedGroups < shards.count }
+        mapEditor.append(.keep([leaver.node]), as: .cancel)
+        mapEditor.append(.decommission([spare.node]), as: .decommission)
+        try wait("the replica votes again") { shards.allSatisfy { votes(leaver, in: $0) } }
+    }
+
+    // MARK: Damage
+
+    private func restartAroundRepair() throws(MissedEvent) {
+        let victim = machines[0]
+        try wait("a payment is accepted") { office.workload.recent.accepted.newest != nil }
+        let id = withUnsafeBytes(of: office.workload.recent.accepted.newest!.id) { Array($0) }
+        try waitForDecisions(50)
+        crash(victim, power: false, downFor: 1_000)
+        victim.disk.flipBit(inFirst: id, of: .segment(1))
+        noteDamage(of: victim, .damage, "a bit of a payment flipped")
+        try wait("the entry is repaired") { victim.engine?.metrics.repairedEntries ?? 0 > 0 && isWhole(victim) }
+        crash(victim, power: false, downFor: 1_000)
+    }
+
+    private func eraseLogOfLeader() throws(MissedEvent) {
+        // Their entries fill several checkpoints.
+        try waitForDecisions(300)
+        empty(try waitForLeader(), downFor: 1_000, isLogOnly: true)
+    }
+
+    private func eraseRunsOfLeader() throws(MissedEvent) {
+        try waitForDecisions(200)
+        let leader = try waitForLeader()
+        eraseRuns(of: leader)
+        try wait("the leader misses a run") { leader.engine?.missingRunRecords(of: shard) ?? 0 > 0 }
+    }
+
+    private func electReplicaWithoutRuns() throws(MissedEvent) {
+        try waitForDecisions(200)
+        let victim = try strandLeader(entries: 1)
+        for one in machines { crash(one, power: false, downFor: nil) }
+        eraseRuns(of: victim)
+        reconnect()
+        // Of these two, only the one with the longer log can win. It gets its runs slowly.
+        let voter = machines.first { $0 !== victim }!
+        voter.readDelay = 200_000
+        start(voter)
+        try wait("one voter runs") { raft(on: voter) != nil }
+        start(victim)
+        try wait("a replica without runs leads") {
+            raft(on: victim)?.role == .leader && victim.engine!.missingRunRecords(of: shard) > 0
+        }
+        try waitForDecisions(100)
+        voter.readDelay = 0
+    }
+
+    // MARK: Windows and days
+
+    /// The shard hears of new windows only from the node that also sends it credits.
+    private func delayCutOffs() throws(MissedEvent) {
+        let destination = try waitForLeader()
+        separate(destination, from: topology.placements[0].nodes.map(machine))
+        try wait("twenty windows are closed") { destination.engine!.closedThrough(in: shard).rawValue >= 20 }
+    }
+
+    private func closeDaysOutOfOrder() throws(MissedEvent) {
+        let today = day
+        for client in clients { client.workload.surge = 0 }
+        // The last payments may be in the open window or in the next one.
+        let lastWindow = machines[0].engine!.closedThrough(in: shard).rawValue + 3
+        try wait("the payments of today are settled") { clients.last!.agent!.settled.rawValue > lastWindow }
+        let debtor = ParticipantID(3)
+        let id = clients[0].workload.newID(debtor: debtor, instructing: debtor, day: BusinessDay(today.rawValue - 1))
+        var payment = Instruction(id: id, kind: .payout, amount: 1, currency: 156, creditor: ParticipantID(7))
+        // This world has no bank that could respond.
+        payment.authorisedBy = .creditor
+        payment.timeoutOrReason = 30
+        clients[0].workload.companions.append(payment)
+        try wait("a payment of yesterday is reserved") { checker.replay.reservations(of: shard) > 0 }
+        sleep(days: 2)
+        try wait("both days are closed") {
+            machines[0].engine!.groupStatuses()[shard.position].openDays?.lowerBound ?? today > today
+        }
+    }
+}
