@@ -37,7 +37,11 @@ struct HostileParticipant {
             guard let foreign = workload.recall(), !foreign.id.isNote else { return nil }
             let guess = payment(foreign.id, of: 1)
             return .submit(random.oneIn(2) ? guess.accepting : guess.rejecting(.debitDeclined))
-        case 2...3 where workload.parameters.hasFetches: return workload.recall().map { .fetch($0.id) }
+        case 2 where workload.parameters.hasFetches: return workload.recall().map { .fetch($0.id) }
+        case 3 where workload.parameters.hasFetches:
+            // It is the creditor of such a payment, which has never reached it.
+            let failed = (0..<20).compactMap { _ in workload.recent.failed.recall(&random) }
+            return failed.first { $0.creditor == Self.id && $0.id.instructing != Self.id }.map { .fetch($0.id) }
         case 4 where workload.parameters.hasBills:
             guard let foreign = workload.recall(), !foreign.id.isNote else { return nil }
             let (merchant, guess) = (MerchantID(foreign.merchant), foreign.paysBill ? 0 : foreign.acceptBy)

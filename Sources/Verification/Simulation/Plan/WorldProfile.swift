@@ -22,7 +22,7 @@ package enum WorldProfile: String, CaseIterable, Sendable {
         switch self {
         case .consensus: [.hunt, .hunt, .isolate, .split, .oneWay, .powerOff, .pause, .transfer, .wipe, .slowDisk]
         case .damage: [.damage, .damage, .damage, .runDamage, .runDamage, .emptied, .crashPoint, .powerOff, .transfer]
-        case .days: [.days, .clock, .clocksLeap, .clocksBack, .clocksWrongAtStart, .kill, .isolate]
+        case .days: [.days, .clock, .clocksBack, .clocksWrongAtStart, .kill, .isolate]
         case .losses: []
         case .ledger: [.burst, .slowReads, .slowDisk, .kill, .resetLinks]
         }
@@ -39,10 +39,12 @@ extension WorldParameters {
         drawStorage()
         drawBusiness()
         drawFaults(dense: profile.faultKinds)
-        if nodes <= 7, shards <= 6, chance("hasGrowth", 20, [.consensus: 60, .days: 70]) { drawGrowth() }
+        if nodes <= 7, shards <= 6, chance("hasGrowth", 20, [.consensus: 60, .days: 50]) { drawGrowth() }
         if shards > 1, chance("hasLosses", 4, [.losses: 100]) { drawLosses() }
-        if shards <= 6, chance("hasEarlyDays", 5, [.days: 70]) { compactEarly() }
-        if !isLarge, chance("hasSlowLookUps", 0, [.ledger: 35]) { slowDownLookUps() }
+        if shards <= 6, chance("hasEarlyDays", 5, [.days: 50]) { compactEarly() }
+        if !isLarge, chance("hasSlowLookUps", 0, [.ledger: 40]) { slowDownLookUps() }
+        if chance("hasFullPipelines", 0, [.ledger: 25]) { fillPipelines() }
+        if chance("hasClockLeaps", 0, [.days: 70]) { addFaults("leap", 6...12, of: [.clocksLeap]) }
     }
 
     /// True in `usual` percent of the worlds, except in the profiles that have a percentage of their own.
@@ -158,6 +160,12 @@ extension WorldParameters {
         runRecords = 8
         horizonDelay = .milliseconds(0)
         addFaults("look-up", 6...12, of: [.slowReads])
+    }
+
+    /// Small entries pile up behind stalled disks.
+    private mutating func fillPipelines() {
+        entryRecords = 5
+        addFaults("pipeline", 3...6, of: [.diskStall])
     }
 
     /// Only after its leader has compacted the log does a new replica need a snapshot, old entries and runs.

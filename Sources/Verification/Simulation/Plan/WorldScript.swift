@@ -9,6 +9,8 @@ package enum WorldScript: String, CaseIterable, Sendable {
     case staleLeaderReturns
     /// A new leader finds a move to make before it has committed anything.
     case leaderInheritsMove
+    /// A replica moves to a slow disk after the log was compacted. Its snapshot arrives long before its runs.
+    case moveAfterCompaction
     /// An entry in the newest segment is damaged. The replica restarts before and after the repair.
     case repairedReplicaRestarts
     /// A leader loses its log, and keeps a checkpoint of the present term.
@@ -39,7 +41,15 @@ extension WorldParameters {
             spares = 1
         case .staleLeaderReturns: break
         case .leaderInheritsMove: spares = 1
-        case .repairedReplicaRestarts: segmentBytes = 8 << 20
+        case .moveAfterCompaction:
+            spares = 1
+            segmentBytes = 256 << 10
+            checkpointBytes = 4 << 10
+            runRecords = 16
+            retainedClosedDays = 0
+            hasSettlement = true
+            schedule = 1
+        case .repairedReplicaRestarts: segmentBytes = 2 << 20
         case .onlyCheckpointsRemain, .leaderLosesRuns, .replicaWithoutRunsLeads:
             checkpointBytes = 4 << 10
             runRecords = 32

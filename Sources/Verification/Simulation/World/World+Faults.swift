@@ -83,7 +83,8 @@ extension World {
             heal(fault) { machine.setDrift(0, at: self.now) }
         case .clocksLeap:
             // An NTP server sets all running clocks wrong. A machine that starts meanwhile has the right time.
-            let hours = random.pick([-30, 1, 25, 1_000])
+            // A day ahead is the most dangerous: it closes a business day, and a log cannot tell it from an outage.
+            let hours = random.pick([-30, 1, 25, 25, 25, 1_000])
             for one in machines where one.isUp && !one.mayDistrustClock { one.leap = Int64(hours) * 3_600_000_000 }
             heal(fault) { for one in self.machines { one.leap = 0 } }
         case .clocksBack:

@@ -20,6 +20,7 @@ extension World {
             case .replicaReturnsAtOnce: try takeReplicaBack()
             case .staleLeaderReturns: try bringStaleLeaderBack()
             case .leaderInheritsMove: try crashLeaderBeforeMove()
+            case .moveAfterCompaction: try moveCompactedShard()
             case .repairedReplicaRestarts: try restartAroundRepair()
             case .onlyCheckpointsRemain: try eraseLogOfLeader()
             case .leaderLosesRuns: try eraseRunsOfLeader()
@@ -99,14 +100,15 @@ extension World {
 
     private func crashLeaderBeforeMove() throws(MissedEvent) {
         let spare = machines[3]
-        let first = machine(topology.placements[shard.position].preferredLeader)
-        try wait("the shard and the directory have different leaders") {
-            leader(of: shard) == first.position && leader(of: .directory) ?? first.position != first.position
-        }
+        let planner = machines[leader(of: .directory)!]
+        let first = machines[(planner.position + 1) % 3]
+        let leaver = machines[(planner.position + 2) % 3]
+        orderTransfer(shard, to: first.node)
+        try wait("the shard and the directory have different leaders") { raft(on: first)?.role == .leader }
         // So this leader cannot begin the move.
         separate(first, from: [spare])
         add([spare], after: 1_000, rebalance: false)
-        mapEditor.append(.decommission([machines.first { $0 !== first }!.node]), as: .decommission)
+        mapEditor.append(.decommission([leaver.node]), as: .decommission)
         try wait("all nodes know of the move") {
             machines.allSatisfy { $0.engine?.map.wanted(shard).contains(spare.node) == true }
         }
@@ -149,17 +151,36 @@ extension World {
         try wait("the replica votes again") { shards.allSatisfy { votes(leaver, in: $0) } }
     }
 
+    private func moveCompactedShard() throws(MissedEvent) {
+        // A day is forgotten when it is settled, and a later one closes.
+        for _ in 1...3 {
+            sleep(days: 1)
+            try waitForDecisions(200)
+        }
+        try wait("the logs are compacted") { living.allSatisfy { raft(on: $0)?.start ?? .zero > .zero } }
+        let spare = machines[3]
+        spare.diskSlowness = 30
+        add([spare], after: 1_000, rebalance: false)
+        mapEditor.append(.decommission([machines[2].node]), as: .decommission)
+        try wait("the new replica votes") { votes(spare, in: shard) }
+        spare.diskSlowness = 1
+    }
+
     // MARK: Damage
 
     private func restartAroundRepair() throws(MissedEvent) {
         let victim = machines[0]
-        try wait("a payment is accepted") { office.workload.recent.accepted.newest != nil }
-        let id = withUnsafeBytes(of: office.workload.recent.accepted.newest!.id) { Array($0) }
-        try waitForDecisions(50)
+        // So a new term and a vote follow the entry.
+        for one in machines { crash(one, power: false, downFor: 1_000) }
+        try wait("the directory has a new leader") { leader(of: .directory) != nil }
+        try waitForDecisions(100)
         crash(victim, power: false, downFor: 1_000)
-        victim.disk.flipBit(inFirst: id, of: .segment(1))
-        noteDamage(of: victim, .damage, "a bit of a payment flipped")
+        // The directory is idle, so the repair will be its last record.
+        victim.disk.flipBit(inFirst: Array("Shop ".utf8), of: .segment(1))
+        noteDamage(of: victim, .damage, "a bit flipped in the name of a merchant")
         try wait("the entry is repaired") { victim.engine?.metrics.repairedEntries ?? 0 > 0 && isWhole(victim) }
+        // In half of the worlds a new segment begins meanwhile.
+        try waitForDecisions(parameters.draws.pick("decisions after the repair", [10, 500]))
         crash(victim, power: false, downFor: 1_000)
     }
 
@@ -183,16 +204,15 @@ extension World {
         eraseRuns(of: victim)
         reconnect()
         // Of these two, only the one with the longer log can win. It gets its runs slowly.
-        let voter = machines.first { $0 !== victim }!
-        voter.readDelay = 200_000
-        start(voter)
-        try wait("one voter runs") { raft(on: voter) != nil }
+        start(machines.first { $0 !== victim }!)
         start(victim)
+        try wait("the replica runs") { raft(on: victim) != nil }
+        victim.diskSlowness = 100
         try wait("a replica without runs leads") {
             raft(on: victim)?.role == .leader && victim.engine!.missingRunRecords(of: shard) > 0
         }
         try waitForDecisions(100)
-        voter.readDelay = 0
+        victim.diskSlowness = 1
     }
 
     // MARK: Windows and days
