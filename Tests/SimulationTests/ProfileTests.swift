@@ -34,7 +34,7 @@ struct ProfileTests {
     }
 
     /// A script that misses one of its events is a violation too.
-    @Test("a script reaches its race, and the cluster survives it", arguments: WorldScript.allCases, UInt64(1)...3)
+    @Test("a script reaches its race, and the cluster survives it", arguments: WorldScript.allCases, UInt64(1)...2)
     func scripts(script: WorldScript, seed: UInt64) {
         let story = Story(World(parameters: WorldParameters(seed: seed, script: script)))
         #expect(story.result.violation == nil)

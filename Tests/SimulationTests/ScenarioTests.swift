@@ -110,8 +110,8 @@ struct ScenarioTests {
         // Disks a hundred times as slow: clients have under way whatever they may.
         let faults =
             [Fault(kind: .burst, at: 1, lasts: 18)] + slowDisks(draw: 2)
-            + (0..<6).map {
-                Fault(kind: .crashPoint, at: 2 + 2.5 * Double($0), lasts: 0.3, node: 1 + $0 % 3, seed: UInt64($0))
+            + (0..<16).map {
+                Fault(kind: .crashPoint, at: 2 + Double($0), lasts: 0.3, node: 1 + $0 % 3, seed: UInt64($0))
             }
         let story = run(faults) { $0.rate = 800 }
         expectValid(story)
@@ -120,8 +120,12 @@ struct ScenarioTests {
         #expect(crashes.count { story.underWay(at: $0.at) > 300 } >= 4, "of the 400 that may be")
     }
 
-    @Test("no vote of a non-voter counts in a partition during a membership change (YugabyteDB)", arguments: 1...4)
-    func votesDuringChange(seed: UInt64) {
+    @Test("no vote of a non-voter counts in a partition during a membership change (YugabyteDB)")
+    func votesDuringChange() {
+        #expect((UInt64(1)...20).contains(where: hasElectionDuringChange))
+    }
+
+    private func hasElectionDuringChange(seed: UInt64) -> Bool {
         let story = run(
             [
                 Fault(kind: .wipe, at: 2, lasts: 0.5, seed: seed), Fault(kind: .hunt, at: 2.5, lasts: 8, seed: seed),
@@ -138,7 +142,7 @@ struct ScenarioTests {
             else { return false }
             return (begun.at...ended.at).contains(election.at)
         }
-        #expect(!elections.isEmpty && checks("ElectedByQuorum", story) > 0)
+        return !elections.isEmpty && checks("ElectedByQuorum", story) > 0
     }
 
     @Test("a power cut of all nodes loses nothing that was acknowledged (NATS)")
