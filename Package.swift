@@ -110,8 +110,8 @@ let sources: [Target] = [
         "DequeModule", "NIOCore", "NIOPosix"),
     coldLibrary(
         "Lab/Experiments", imports: "Admin", "Audit", "ClearingModel", "ClientCore", "Configuration", "Embedded", "FX",
-        "Faults", "Growth", "HTTP", "LocalCluster", "Reports", "Settlement", "SimulatedBanks", "SuanpanClient", "Text",
-        "Wire", "Workload", "NIOCore", "ServiceLifecycle"),
+        "Faults", "Growth", "HTTP", "LocalCluster", "Reports", "Settlement", "SuanpanClient", "Text", "Wire",
+        "Workload", "NIOCore", "ServiceLifecycle"),
     coldLibrary(
         "Lab/Console", imports: "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Embedded", "Faults",
         "Growth", "HTTP", "LocalCluster", "Reports", "Settlement", "SuanpanClient", "Text", "Wire", "Workload",
@@ -122,8 +122,8 @@ let sources: [Target] = [
         "CLI/Commands", imports: "Admin", "Audit", "Backup", "Cards", "ClearingModel", "ClientCore", "Codes",
         "CommandSupport", "Configuration", "Console", "Embedded", "Experiments", "FX", "Faults", "Gateway",
         "GatewayModel", "GatewayStore", "Growth", "HTTP", "ISO20022", "LocalCluster", "Node", "Oversight", "Reports",
-        "SQL", "Service", "Settlement", "SimulatedBanks", "SuanpanClient", "TLS", "Text", "Wire", "Workload",
-        "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "ServiceLifecycle", "Subprocess", "UnixSignals"),
+        "Service", "Settlement", "SimulatedBanks", "SuanpanClient", "TLS", "Text", "Wire", "Workload", "ArgumentParser",
+        "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "ServiceLifecycle", "Subprocess", "UnixSignals"),
     program("CLI/suanpan", imports: "Commands"),
 
     example("Bank"),

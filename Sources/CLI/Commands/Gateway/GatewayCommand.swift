@@ -11,7 +11,6 @@ import SuanpanGatewayStore
 import SuanpanHTTP
 import SuanpanISO20022
 import SuanpanLocalCluster
-import SuanpanSQL
 import SuanpanService
 import SuanpanTLS
 

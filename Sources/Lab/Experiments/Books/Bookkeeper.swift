@@ -2,7 +2,6 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
 import SuanpanLocalCluster
-import SuanpanSimulatedBanks
 import SuanpanWire
 import SuanpanWorkload
 import Synchronization
