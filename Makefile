@@ -16,7 +16,7 @@ build: ## builds .build/release/suanpan
 	@scripts/build.sh
 
 check: ## one test target in a debug build: T=Ledger [F=name]
-	@SUANPAN_BUILD=debug scripts/swift.sh test '$(T)' --filter '$(value F)'
+	@scripts/swift.sh --debug test '$(T)' --filter '$(value F)'
 
 test: ## all tests that need no cluster
 	@scripts/test.sh

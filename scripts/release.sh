@@ -7,7 +7,7 @@ scripts/prerequisites.sh strip:binutils
 fail() { echo "release: $*" >&2; exit 1; }
 
 build=.build/full
-SUANPAN_BUILD=full scripts/swift.sh build --product suanpan --static-swift-stdlib
+scripts/swift.sh --full build --product suanpan --static-swift-stdlib
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

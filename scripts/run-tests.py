@@ -139,6 +139,8 @@ def summarise(runs, seconds):
     failed = [run for run in runs if run.failure]
     for run in failed:
         print(f"FAILED: {run.name}: {run.failure}")
+    if not times and not failed:
+        sys.exit("No test ran: all that match were skipped.")
     print(f"Tests {'FAILED' if failed else 'passed'}: {len(times):,} ran in {seconds:.0f} s.")
     return 1 if failed else 0
 

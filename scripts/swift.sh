@@ -5,22 +5,22 @@
 #   swift.sh test TARGETS OPTIONS...  builds only these test targets (Ledger,Wire) and what they import, and runs them;
 #                                     the options are those of scripts/run-tests.py
 #
-# SUANPAN_BUILD chooses the kind of build. Each kind has a folder of its own.
+# An option before the command chooses the kind of build. Each kind has a folder of its own.
 #
-#   quick  .build/release       the default: optimises all but the cold libraries of Package.swift
-#   debug  .build/check/debug   optimises nothing, and compiles only the files that an edit affects
-#   full   .build/full/release  optimises everything, and has debug information: for `make release` and for profiles
+#   none     .build/release       optimises all but the cold libraries of Package.swift
+#   --debug  .build/check/debug   optimises nothing, and compiles only the files that an edit affects
+#   --full   .build/full/release  optimises everything, and has debug information: for `make release` and for profiles
 set -euo pipefail
 cd "$(dirname "$0")/.."
 fail() { echo "$*" | fold --spaces >&2; exit 64; }
 
-export SUANPAN_BUILD=${SUANPAN_BUILD:-quick}
-case $SUANPAN_BUILD in
-    quick) scratch=.build configuration=release information=none ;;
-    debug) scratch=.build/check configuration=debug information=none ;;
-    full) scratch=.build/full configuration=release information=dwarf ;;
-    *) fail "SUANPAN_BUILD is '$SUANPAN_BUILD': give quick, debug or full" ;;
+case ${1:-} in
+    --debug) SUANPAN_BUILD=debug scratch=.build/check configuration=debug information=none && shift ;;
+    --full) SUANPAN_BUILD=full scratch=.build/full configuration=release information=dwarf && shift ;;
+    *) SUANPAN_BUILD=quick scratch=.build configuration=release information=none ;;
 esac
+# For Package.swift.
+export SUANPAN_BUILD
 build=(swift build --scratch-path "$scratch" --configuration "$configuration" -debug-info-format "$information")
 
 # Provides the programs that a test target runs.
@@ -40,7 +40,7 @@ prepare() {
             scripts/python.sh >/dev/null
             # Unoptimised nodes would not carry the load of the tests.
             for program in suanpan example-bank example-payer; do
-                SUANPAN_BUILD=quick scripts/swift.sh build --product "$program"
+                scripts/swift.sh build --product "$program"
             done
             export SUANPAN_BINARY=$PWD/.build/release/suanpan
             ;;
@@ -66,5 +66,5 @@ case ${1:-} in
         export XDG_STATE_HOME=$PWD/.build/state
         exec scripts/run-tests.py "$scratch/$configuration/suanpanPackageTests.xctest" "${@:3}"
         ;;
-    *) fail "usage: $0 build OPTIONS... | test TARGETS OPTIONS..." ;;
+    *) fail "usage: $0 [--debug | --full] build OPTIONS... | test TARGETS OPTIONS..." ;;
 esac

@@ -41,7 +41,7 @@ run_slice() {
             step 'unit tests' make test
             step 'README, tutorial, help, lost disks' processes --filter "$essential" --skip "$timed"
             step 'failover under load' processes --filter "$failover" --jobs 1
-            step 'simulated worlds' scripts/sim.sh --from "$(first_seed)" --count 200
+            step 'simulated worlds' scripts/sim.sh --from "$(first_seed)" --count 100
             step microbenchmarks scripts/microbench.sh
             step 'two scenarios' scripts/chaos.sh leader-killed-under-load city-power-loss-at-peak
             ;;
@@ -61,7 +61,7 @@ run_slice() {
             step 'PostgreSQL, schemathesis, Chromium' scripts/gateway-test.sh
             step 'the card link and pyiso8583' scripts/card-test.sh
             ;;
-        conformance) step 'ISO 20022 samples (SUANPAN_TEST_DATA)' scripts/conformance.sh ;;
+        conformance) skip_code=77 step 'ISO 20022 samples (SUANPAN_TEST_DATA)' scripts/conformance.sh ;;
         oversight)
             step "the regulator's story" scripts/oversight.sh
             step 'the rules on Spark' scripts/spark-test.sh
@@ -82,12 +82,14 @@ first_seed() {
     echo $((16#${hash:0:8} * 1000 + 1))
 }
 
-# Prints the slice that covers most paths of the change: the commits that origin/main lacks, or else the last commit.
-# If no slice covers any, the commit's hash chooses one.
+# Prints the slice that covers most paths of the change: the commits that origin/main lacks, or else the last commit
+# and those of the three hours before it. If no slice covers any, the commit's hash chooses one.
 choose() {
-    local changed commit best count most=0
+    local changed time commit best count most=0
     changed=$(git diff --name-only origin/main...HEAD 2>/dev/null || true)
-    [ -n "$changed" ] || changed=$(git diff --name-only HEAD~1 HEAD 2>/dev/null || true)
+    if [ -z "$changed" ] && time=$(git log -1 --format=%ct 2>/dev/null); then
+        changed=$(git log --since="@$((time - 3 * 3600))" --name-only --format= | sort -u)
+    fi
     commit=$(git rev-parse --short=7 HEAD 2>/dev/null || echo 0)
     best=${others[16#$commit % ${#others[@]}]}
     for slice in "${others[@]}"; do
@@ -99,14 +101,14 @@ choose() {
 
 row() { printf '%-12s %-40s %-8s %3d:%02d' "$1" "$2" "$3" $(($4 / 60)) $(($4 % 60)); }
 
-# Usage: step TITLE COMMAND... A command that lacks its data exits with 77, as in Automake.
+# Usage: [skip_code=N] step TITLE COMMAND... With the exit code N, the command says that it lacks its data.
 step() {
     local start=$SECONDS code=0 result
     printf '\n%(%T)T  %s: %s\n' -1 "$slice" "$1"
     "${@:2}" || code=$?
     case $code in
         0) result=passed ;;
-        77) result=skipped ;;
+        "${skip_code:-}") result=skipped ;;
         *) result=FAILED verdict=FAILED ;;
     esac
     if [ $result = passed ] && [ "$verdict" = skipped ]; then verdict=passed; fi

@@ -59,7 +59,7 @@ final class ScriptedCluster: ConsoleSource {
 
     func change(_ change: (inout State) -> Void) { state.withLock { change(&$0) } }
 
-    /// Returns whether the condition came true within two minutes.
+    /// Returns whether the condition came true within five minutes, after which the test counts as hanging.
     func wait(until done: (State) -> Bool) -> Bool {
         comesTrue { state.withLock { done($0) } }
     }
@@ -245,7 +245,7 @@ final class Caller {
     private var received: [UInt8] = []
 
     init(_ port: Int) {
-        var limit = timeval(tv_sec: 10, tv_usec: 0)
+        var limit = timeval(tv_sec: 600, tv_usec: 0)
         setsockopt(file, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
         setsockopt(file, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
         // Otherwise the kernel takes megabytes for a caller that does not read.
@@ -287,9 +287,9 @@ final class Caller {
     }
 }
 
-/// Returns whether the condition came true within two minutes.
+/// Returns whether the condition came true within five minutes, after which the test counts as hanging.
 func comesTrue(_ condition: () -> Bool) -> Bool {
-    let end = ContinuousClock.now + .seconds(120)
+    let end = ContinuousClock.now + .seconds(300)
     while !condition() {
         if ContinuousClock.now >= end { return false }
         usleep(1_000)

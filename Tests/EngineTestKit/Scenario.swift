@@ -34,7 +34,7 @@ package final class Scenario {
     package var day: BusinessDay { cluster.topology.calendar.day(at: cluster.wall) }
 
     package func payment(_ number: UInt64, from debtor: Int, to creditor: Int, amount: UInt64 = 100) -> Instruction {
-        TestKit.payment(
+        SuanpanTestKit.payment(
             participants[debtor].rawValue, participants[creditor].rawValue, amount, sequence: number, day: day,
             kind: .payout)
     }

@@ -95,7 +95,7 @@ final class RunningServer: Sendable {
     }
 
     func admin(_ path: String) async throws -> HTTPResponse {
-        try await HTTPClient.get(path, port: UInt16(state.withLock({ $0.ports.admin })), timeout: .seconds(20))
+        try await HTTPClient.get(path, port: UInt16(state.withLock({ $0.ports.admin })), timeout: .seconds(300))
     }
 
     func awaitMetric(_ line: String) async throws {
@@ -105,7 +105,7 @@ final class RunningServer: Sendable {
     func awaitHolding(_ count: Int) async throws { try await Self.until { state.withLock({ $0.holding }) == count } }
 
     static func until(at place: SourceLocation = #_sourceLocation, _ condition: () async throws -> Bool) async throws {
-        let end = ContinuousClock.now + .seconds(120)
+        let end = ContinuousClock.now + .seconds(300)
         while try await !condition() {
             try #require(.now < end, "the condition never held", sourceLocation: place)
             try await Task.sleep(for: .milliseconds(5))

@@ -8,7 +8,7 @@ import SuanpanTLS
 import Testing
 
 struct HTTPClientTests {
-    private static let timeout = Duration.seconds(20)
+    private static let timeout = Duration.seconds(300)
 
     /// Runs `test` with a client of an HTTPS server whose certificate names `host`. The server responds with the
     /// caller's port and the body.

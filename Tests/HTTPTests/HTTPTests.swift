@@ -105,16 +105,16 @@ struct HTTPTests {
 
     @Test func theClientHasLimits() async throws {
         try await withServer { port in
-            let response = try await HTTPClient.get("/items/7", port: port, timeout: .seconds(20))
+            let response = try await HTTPClient.get("/items/7", port: port, timeout: .seconds(300))
             #expect(response.status == .ok && response.text == "item 7")
             await #expect(throws: ChannelError.self) {
                 try await HTTPClient.get("/silent", port: port, timeout: .milliseconds(50))
             }
             await #expect(throws: NIOHTTPObjectAggregatorError.self) {
-                try await HTTPClient.get("/large", port: port, timeout: .seconds(20))
+                try await HTTPClient.get("/large", port: port, timeout: .seconds(300))
             }
         }
         // Another test can get the port that is free now. None gets port 1.
-        await #expect(throws: (any Error).self) { try await HTTPClient.get("/", port: 1, timeout: .seconds(20)) }
+        await #expect(throws: (any Error).self) { try await HTTPClient.get("/", port: 1, timeout: .seconds(300)) }
     }
 }

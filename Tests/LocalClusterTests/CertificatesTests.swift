@@ -8,6 +8,7 @@ import Testing
 
 /// Changes of the certificate files, for nodes on other machines. Running nodes are in ClusterTests.
 struct CertificatesTests {
+    private let start = Date()
     private let temporary: TemporaryDirectory
     private let directory: Workspace
 
@@ -35,7 +36,7 @@ struct CertificatesTests {
         let cluster = try directory.topology().cluster
         let entry = try #require(try directory.certificates.entries(cluster: cluster).first { $0.name == "regulator" })
         let age = Date().timeIntervalSince1970 - Double(entry.stored.issued.milliseconds) / 1_000
-        #expect((-1...60).contains(age))
+        #expect((-1...Date().timeIntervalSince(start) + 1).contains(age))
     }
 
     /// Another number is another participant, and no mistyped one.

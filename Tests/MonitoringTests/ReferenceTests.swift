@@ -44,7 +44,7 @@ struct ReferenceTests {
         return """
             # Alerts, metrics and log events
 
-            <!-- Generated. To update it: SUANPAN_WRITE_DOCS=1 swift test --filter MonitoringTests -->
+            <!-- Generated. To update it: make docs -->
 
             [Monitoring](../operating/monitoring.md) explains the setup and the log formats.
 

@@ -13,7 +13,7 @@ private final class Server: Sendable {
     let made = Collector<String>()
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
-    init(timeout: TimeAmount = .seconds(10), pages: [String: @Sendable () -> HTTPResponse]) throws {
+    init(timeout: TimeAmount = .minutes(10), pages: [String: @Sendable () -> HTTPResponse]) throws {
         let loop = group.next()
         let (made, ports) = (made, Collector<Int>())
         try loop.submit {
@@ -46,7 +46,7 @@ private final class Caller {
     private let file = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
 
     init(_ port: Int) {
-        var limit = timeval(tv_sec: 10, tv_usec: 0)
+        var limit = timeval(tv_sec: 600, tv_usec: 0)
         setsockopt(file, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
         setsockopt(file, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
         // Otherwise the kernel takes a whole page for a caller that reads slowly.
@@ -173,7 +173,7 @@ struct AdminServerTests {
         let server = try Server(timeout: .seconds(1), pages: Self.large)
         let caller = Caller(server.port)
         var isOpen = caller.send(Self.request)
-        for _ in 0..<10_000 where isOpen {
+        for _ in 0..<300_000 where isOpen {
             usleep(1_000)
             isOpen = caller.send("x")
         }

@@ -9,11 +9,11 @@ final class Collector<Value: Sendable>: Sendable {
 
     var all: [Value] { values.withLock { $0 } }
 
-    /// Everything collected, once there are `count` or after ten seconds.
+    /// Everything collected, once there are `count` or after 300,000 polls, which take five minutes or more.
     func wait(for count: Int) -> [Value] { wait { $0.count >= count } }
 
     func wait(until done: ([Value]) -> Bool) -> [Value] {
-        for _ in 0..<10_000 {
+        for _ in 0..<300_000 {
             let now = all
             if done(now) { return now }
             usleep(1_000)

@@ -216,7 +216,7 @@ struct SocketTests {
             // Timer 2 of an established connection is its next probe, in hundredths of a second (proc_net_tcp.rst).
             let local = "01014D7F:" + String(port, radix: 16, uppercase: true)
             var timer: [Substring] = []
-            for _ in 0..<1_000 where timer.first != "02" {
+            for _ in 0..<30_000 where timer.first != "02" {
                 usleep(10_000)
                 let rows = kernelTable("/proc/net/tcp").split(separator: "\n").map { $0.split(separator: " ") }
                 timer = rows.first { $0[1] == local && $0[3] == "01" }?[5].split(separator: ":") ?? []

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// Golden scripts. To accept what a change does, read the difference after
-/// `SUANPAN_REWRITE=1 swift test --filter ScriptTests` and commit it with the change.
+/// `SUANPAN_REWRITE=1 make check T=Raft F=ScriptTests` and commit it with the change.
 @Suite("Raft: golden scripts")
 struct ScriptTests {
     static let folder = Bundle.module.resourceURL!.appendingPathComponent("Scripts")

@@ -21,6 +21,8 @@ package struct Recoveries: Sendable {
         package var recovered = 0
     }
 
+    /// The shards and business days of all received records that were not accepted, each as `shard << 16 | day`.
+    package private(set) var shardDays: Set<Int> = []
     private var failures: [(id: TransactionID, reason: Outcome)] = []
     /// The payment that has replaced each of these.
     private var successors: [TransactionID: TransactionID] = [:]
@@ -33,6 +35,7 @@ package struct Recoveries: Sendable {
     /// Takes a regulator's notifications of all payments, in any order of the shards.
     package mutating func receive(_ lines: [FeedLine]) {
         for line in lines where line.decision.outcomeCode != Outcome.accepted.rawValue {
+            shardDays.insert(Int(line.decision.shard.rawValue) << 16 | Int(line.payment.id.day.rawValue))
             guard let outcome = line.decision.outcome else { continue }
             if outcome == .noted, let resumption = line.payment.resumption {
                 successors[resumption.failed] = resumption.successor

@@ -2,6 +2,7 @@ import ArgumentParser
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanLocalCluster
+import SuanpanSettlement
 import SuanpanText
 import SuanpanWire
 
@@ -61,13 +62,9 @@ struct ParticipantsReservations: AsyncParsableCommand {
         let position = try await workspace.query { try await reader.position(of: debtor) }
         guard position.status != nil else { throw LaunchError.unknownParticipant(debtor, in: workspace) }
         let open = try await reader.pastPayments(
-            of: debtor, [.reservations, .debits], from: [position.shard], in: workspace,
-            into: [TransactionID: FeedLine]()
-        ) { open, lines in
-            for line in lines { open[line.payment.id] = line.decision.outcome == .reserved ? line : nil }
-        }.collected
-        let lines = open.values.sorted { ($0.decision.index, $0.decision.slot) < ($1.decision.index, $1.decision.slot) }
-        return (lines, position.currency)
+            of: debtor, [.reservations, .debits], from: [position.shard], in: workspace, into: OpenReservations()
+        ) { $0.receive($1) }
+        return (open.collected.lines, position.currency)
     }
 
     private func show(

@@ -26,16 +26,11 @@ struct StatisticsCommand: AsyncParsableCommand {
         let workspace = location.workspace
         let client = try Access.asRegulator(workspace)
         defer { client.close() }
-        // Each shard forgets whole days, and at its own time.
-        var kept: Set<Int> = []
         var past = try await client.pastPayments(
             of: .none, .instructed, from: client.clearingShards, in: workspace, into: Recoveries()
-        ) { recoveries, lines in
-            recoveries.receive(lines)
-            for line in lines where line.decision.outcome != .accepted {
-                kept.insert(Int(line.decision.shard.rawValue) << 16 | Int(line.payment.id.day.rawValue))
-            }
-        }
+        ) { $0.receive($1) }
+        // Each shard forgets whole days, and at its own time.
+        let kept = past.collected.shardDays
         var accepted: Set<TransactionID> = []
         if past.isExpired, let archive = try archive.fallback(for: client, in: workspace) {
             Terminal.note("days that the cluster no longer keeps are read from the archive \(archive.folder)")

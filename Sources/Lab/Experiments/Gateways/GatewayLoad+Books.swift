@@ -80,7 +80,7 @@ extension UnsafeRawBufferPointer {
         var offset = 0
         while let hit = memchr(start + offset, Int32(wanted[0]), count - offset) {
             offset = UnsafeRawPointer(hit) - start
-            if self[offset...].starts(with: wanted) { return true }
+            if count - offset >= wanted.count, memcmp(hit, wanted, wanted.count) == 0 { return true }
             offset += 1
         }
         return false
