@@ -136,7 +136,7 @@ def build(mutations):
             if path.startswith("scripts/"):
                 shutil.copymode(ROOT / path, file)
     command = [COPY / "scripts/swift.sh", "build", "--product", "simulator"]
-    if subprocess.run(command, env=os.environ | {"SUANPAN_BUILD": "quick"}, stdout=sys.stderr).returncode != 0:
+    if subprocess.run(command, stdout=sys.stderr).returncode != 0:
         sys.exit(f"The mutated sources in {COPY} do not build.")
 
 
@@ -146,7 +146,7 @@ def violation(worlds, seed, name=None):
     # The backtrace of a trap takes seconds.
     environment = {"SWIFT_BACKTRACE": "enable=no"} | ({"SUANPAN_MUTATION": name} if name else {})
     command = [SIMULATOR, *worlds.split(), "--seed", str(seed)]
-    result = subprocess.run(command, env=environment, capture_output=True, text=True, errors="replace")
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, errors="replace", timeout=600)
     found = re.search(r"^VIOLATION (\w+):", result.stderr, re.MULTILINE)
     if not found and result.returncode not in (0, 2):
         sys.exit(f"simulator {worlds} --seed {seed} ended with {result.returncode}:\n{result.stderr}")
@@ -160,9 +160,8 @@ def violations(mutation):
         if not invariant:
             continue
         if violation(mutation.worlds, seed):
-            print(f"simulator {mutation.worlds} --seed {seed} fails without a mutation too", file=sys.stderr)
-        else:
-            yield seed, invariant
+            sys.exit(f"simulator {mutation.worlds} --seed {seed} fails without a mutation too: mend that first")
+        yield seed, invariant
 
 
 def first_kill(mutation):

@@ -122,7 +122,9 @@ struct ScenarioTests {
 
     @Test("no vote of a non-voter counts in a partition during a membership change (YugabyteDB)")
     func votesDuringChange() {
-        #expect((UInt64(1)...20).contains(where: hasElectionDuringChange))
+        var races = 0
+        for seed in UInt64(1)...40 where races < 4 && hasElectionDuringChange(seed: seed) { races += 1 }
+        #expect(races == 4)
     }
 
     private func hasElectionDuringChange(seed: UInt64) -> Bool {

@@ -17,7 +17,8 @@ struct SimWorlds {
         } else if let script = command.script {
             world = WorldParameters(seed: seed, script: script)
         } else {
-            world = WorldParameters(seed: seed, profile: command.profile ?? WorldProfile(seed: seed))
+            let profile = command.profile ?? WorldProfile(seed: seed)
+            world = WorldParameters(seed: seed, profile: profile, seconds: command.seconds)
         }
         if let seconds = command.seconds { world.seconds = seconds }
         return world

@@ -66,7 +66,7 @@ extension ShardLedger {
     package func lookup(_ id: TransactionID, isBlind: Bool = false, in runs: RunFinder) -> IndexHit? {
         guard let day = keptDay(id.day) else { return nil }
         let key = fingerprint.key(id)
-        var found = index.find(key)
+        let found = index.find(key)
         let older = found == nil || isBlind ? slot(key, of: day, in: runs) : nil
         guard let slot = found ?? older, let outcome = slot.outcome else { return nil }
         return IndexHit(ordinal: slot.ordinal, outcome: outcome)

@@ -31,10 +31,13 @@ package enum WorldProfile: String, CaseIterable, Sendable {
 
 extension WorldParameters {
     /// Draws sizes, speeds, features and the kinds of faults (swarm testing: Groce et al., ISSTA 2012).
-    package init(seed: UInt64, profile: WorldProfile) {
+    ///
+    /// - Parameter seconds: how long faults are injected, in place of the drawn time.
+    package init(seed: UInt64, profile: WorldProfile, seconds: Int? = nil) {
         self.init(seed: seed)
         self.profile = profile
         drawSize()
+        if let seconds { self.seconds = seconds }
         drawTimes()
         drawStorage()
         drawBusiness()
