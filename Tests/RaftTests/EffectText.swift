@@ -30,7 +30,7 @@ enum EffectText {
         let head = "\(entry.term)/\(entry.index)"
         switch entry.kind {
         case .noop: return "\(head) noop"
-        case .data: return "\(head) \"\(RaftTests.text(of: entry.payload))\""
+        case .data: return "\(head) \"\(SuanpanRaftTests.text(of: entry.payload))\""
         case .configuration:
             return "\(head) \((try? Membership(decoding: entry.payload))?.description ?? "unreadable membership")"
         }

@@ -43,7 +43,7 @@ struct LossyNetwork {
     }
 
     private static let agent = ParticipantID(9)
-    private static let banks = (UInt32(1)...5).map { TestKit.bank($0, netDebitCap: $0 % 2 == 1 ? 0 : 100) }
+    private static let banks = (UInt32(1)...5).map { SuanpanTestKit.bank($0, netDebitCap: $0 % 2 == 1 ? 0 : 100) }
     private static let payers = banks + [sponsored(1, by: 2)]
 
     private var random: SeededRandom

@@ -35,7 +35,7 @@ struct MeasurementTests {
         let all = intervals.withLock { $0 }
         #expect(all.reduce(0) { $0 + $1.accepted } == 2_000 && result.unknown == 0)
         // The measurement begins when the load notices that the warm-up is over. A slow machine notices it later.
-        let start = try #require(all.last(where: \.isWarmUp)).end
+        let start = try #require(all.last { $0.isWarmUp }).end
         let last = try #require(all.last)
         #expect(start >= 0.5 && !last.isWarmUp && all.count { $0.isWarmUp && $0.end >= 0.5 } == 1)
         #expect(abs(Double(result.accepted) - 2_000 * max(0, 1 - start)) <= 1)

@@ -11,7 +11,7 @@ package enum DataDirectoryError: Error, Hashable, Sendable, CustomStringConverti
     package var isLasting: Bool {
         switch self {
         case .inUse: false
-        case .failed(_, _, let code): Node.isLasting(code)
+        case .failed(_, _, let code): SuanpanNode.isLasting(code)
         }
     }
 
