@@ -133,6 +133,15 @@ struct ArchiveTests {
         }
     }
 
+    @Test func aWriterReleasesTheLockAsSoonAsItIsDropped() async throws {
+        try await withArchiveFolder { folder in
+            for next in UInt64(1)...200 {
+                let cursor = try await Self.writer(folder, writing: [], to: next).cursor
+                #expect(cursor == .sample(next))
+            }
+        }
+    }
+
     @Test func partsWithoutTheirCursorAreWrittenOnce() async throws {
         try await withArchiveFolder { folder in
             let lines = (1...3).map { FeedLine(Self.payment(UInt64($0)), .amountOverLimit) }

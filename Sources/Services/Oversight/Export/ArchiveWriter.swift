@@ -138,6 +138,9 @@ package final class ArchiveWriter: Sendable {
     }
 
     func onThread(_ body: @escaping @Sendable () throws -> Void) async throws {
-        try await NIOThreadPool.singleton.runIfActive(body)
+        // The pool keeps its closure for a moment after the caller has resumed. If that closure still held `body`, it
+        // would keep this writer alive, and the next writer would find the archive locked.
+        let pending = Mutex(Optional(body))
+        try await NIOThreadPool.singleton.runIfActive { try pending.withLock { $0.take() }?() }
     }
 }
