@@ -135,7 +135,7 @@ struct ArchiveTests {
 
     @Test func aWriterReleasesTheLockAsSoonAsItIsDropped() async throws {
         try await withArchiveFolder { folder in
-            for next in UInt64(1)...200 {
+            for next in 1...200 {
                 let cursor = try await Self.writer(folder, writing: [], to: next).cursor
                 #expect(cursor == .sample(next))
             }
