@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the formatting, the mutations, the GitHub workflow if actionlint is installed, and the chart if Helm can be had.
+# Checks formatting and mutations, the GitHub workflow if actionlint is installed, and the chart if Helm can be had.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh python3:python3

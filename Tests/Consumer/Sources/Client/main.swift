@@ -7,6 +7,7 @@ typealias Namesakes = (Limits, RareEvent, SeededRandom, Term)
 do {
     _ = try await SuanpanClient.connect(to: ["localhost:1"], authority: "no.pem", certificate: "no.pem", key: "no.key")
     fatalError("the library has connected without a certificate")
-} catch ClientError.misconfigured {
+} catch {
+    guard case .misconfigured = error else { fatalError("missing files must be `misconfigured`, not: \(error)") }
     print("The library builds, links and runs in another package.")
 }
