@@ -3,9 +3,9 @@ import SuanpanWire
 
 /// Which node a data directory belongs to. An empty directory gets an identity only from `cluster init`, or with a
 /// new incarnation. So a node never takes an empty new disk for its old one.
-package struct NodeIdentity: Hashable, Sendable {
-    package var cluster: ClusterID
-    package var replica: ReplicaID
+public struct NodeIdentity: Hashable, Sendable {
+    public var cluster: ClusterID
+    public var replica: ReplicaID
 
     package init(cluster: ClusterID, replica: ReplicaID) {
         self.cluster = cluster
@@ -27,7 +27,8 @@ package struct NodeIdentity: Hashable, Sendable {
         return block + block
     }
 
-    package func encode(into writer: inout some ByteSink & ~Copyable) {
+    @inlinable
+    public func encode(into writer: inout some ByteSink & ~Copyable) {
         writer.cluster(cluster)
         writer.id(replica.node)
         writer.id(replica.incarnation)
