@@ -167,7 +167,8 @@ def test_payments(browser):
     see(browser, "#controls", "1,000 TPS")
     see(browser, "#rejections", "account insufficient funds AM04", 30)
     see(browser, '#banks [data-key="17"]', "online", 30)
-    wait(browser, "the usual success rate", lambda: re.search(r"\b9\d\.\d%", text(browser, "#health")), 40)
+    wait(browser, "that declines count as served",
+         lambda: re.search(r"\b(\d+,\d+) of \1 payments served", text(browser, "#health")), 40)
     wait(browser, "the resources of six nodes", lambda: text(browser, "#nodes").count("MB/s") == 6)
     settle(browser)
     stop_bank(browser, 17)

@@ -108,6 +108,7 @@ promtool test rules scripts/monitoring-test.yml
 await "six nodes, a gateway and a card link" finds "count(up == 1) == 8"
 await "a leader of every shard" finds "sum(suanpan_shard_leader) == 13"
 grep -o '"expr": "[^"]*"' "$files/grafana.json" | cut -d '"' -f 4 | while read -r expression; do
+    expression=${expression//\$__range/1h}
     query "${expression//\$__rate_interval/1m}" >/dev/null || fail "Prometheus refuses a query of the dashboard"
 done
 
@@ -116,6 +117,7 @@ done
 "$suanpan" load --rate 200 --duration 15s >"$work/load.log" 2>&1 || fail "the small load failed. See $work/load.log"
 fired=$(query "last_over_time(ALERTS{alertstate='firing'}[10m])")
 [ -z "$fired" ] || fail "alerts fire although the cluster is healthy:"$'\n'"$fired"
+await "full availability" finds "cluster:suanpan_availability:ratio == 1"
 await "no alert" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillingUp|Slow)'})"
 
 # The wallet and the issuer get no refund any more.
@@ -147,7 +149,8 @@ await_alerts ProviderDown
 started+=($!)
 # Two of three cities.
 "$suanpan" cluster kill 1,2,3,4 >/dev/null
-await_alerts NoLeader NodeDown GatewayCheckFailing GatewayBehind BackupBehind
+await_alerts NoLeader NodeDown GatewayCheckFailing GatewayBehind BackupBehind AvailabilityBurn
+await "no availability" finds "cluster:suanpan_availability:ratio == 0"
 "$suanpan" cluster down >/dev/null
 await_alerts GatewayDown
 

@@ -220,3 +220,41 @@ tests:
       - expr: *leaderless
         eval_time: 200m
         exp_samples: []
+
+  # Availability. In the cluster "dying", one of two replicas dies after a minute, and the other one then has no leader,
+  # until it dies too. In "cut", only one replica is cut off. In "blaming", a fifth of the payments is blamed on banks.
+  - interval: 15s
+    input_series:
+      - {series: 'up{cluster="dying", node="1"}', values: 0+0x80}
+      - {series: 'suanpan_shard_available_seconds_total{cluster="dying", node="1", shard="1"}', values: 0+15x4 stale}
+      - {series: 'suanpan_shard_unavailable_seconds_total{cluster="dying", node="1", shard="1"}', values: 0+0x4 stale}
+      - {series: 'suanpan_shard_available_seconds_total{cluster="dying", node="2", shard="1"}',
+        values: 0+15x4 60+0x3 stale}
+      - {series: 'suanpan_shard_unavailable_seconds_total{cluster="dying", node="2", shard="1"}',
+        values: 0+0x4 15+15x3 stale}
+      - {series: 'suanpan_shard_available_seconds_total{cluster="cut", node="1", shard="1"}', values: 0+15x80}
+      - {series: 'suanpan_shard_unavailable_seconds_total{cluster="cut", node="1", shard="1"}', values: 0+0x80}
+      - {series: 'suanpan_shard_available_seconds_total{cluster="cut", node="2", shard="1"}', values: 0+0x80}
+      - {series: 'suanpan_shard_unavailable_seconds_total{cluster="cut", node="2", shard="1"}', values: 0+15x80}
+      - {series: 'suanpan_shard_failed_payments_total{cluster="cut", shard="1", cause="refused"}', values: 0+0x80}
+      - {series: 'suanpan_decisions_total{cluster="cut", outcome="accountBlocked"}', values: 0+90x80}
+      - {series: 'suanpan_shard_available_seconds_total{cluster="blaming", shard="1"}', values: 0+15x80}
+      - {series: 'suanpan_shard_unavailable_seconds_total{cluster="blaming", shard="1"}', values: 0+0x80}
+      - {series: 'suanpan_shard_failed_payments_total{cluster="blaming", shard="1", cause="bankBlamed"}',
+        values: 0+15x80}
+      - {series: 'suanpan_decisions_total{cluster="blaming", outcome="debtorTimeout"}', values: 0+15x80}
+      - {series: 'suanpan_decisions_total{cluster="blaming", outcome="accepted"}', values: 0+60x80}
+      - {series: 'suanpan_decisions_total{cluster="blaming", outcome="reserved"}', values: 0+75x80}
+    promql_expr_test:
+      - expr: &percent round(100 * cluster:suanpan_availability:ratio)
+        eval_time: 75s
+        exp_samples: &shares
+          - {labels: '{cluster="dying"}', value: 0}
+          - {labels: '{cluster="cut"}', value: 100}
+          - {labels: '{cluster="blaming"}', value: 80}
+      - {expr: *percent, eval_time: 19m, exp_samples: *shares}
+      - expr: count by (cluster) (ALERTS{alertname="SuanpanAvailabilityBurn", alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{cluster="dying"}', value: 1}
+          - {labels: '{cluster="blaming"}', value: 1}

@@ -2,6 +2,7 @@ import Glibc
 import SuanpanAudit
 import SuanpanBackup
 import SuanpanClearingModel
+import SuanpanFileFormats
 import SuanpanLedger
 import SuanpanLogStore
 import SuanpanTestKit
@@ -47,7 +48,15 @@ struct BackupTests {
         (reply.applied, reply.isCurrent) = (mark(last), true)
         switch request.part {
         case _ where request.mapNumber < map.number: reply.bytes = map.slab
-        case .base: reply.bytes = BackupBase(through: mark(last), checkpoint: checkpoint, first: checkpoint.next).slab
+        case .base:
+            let runs = cluster.runs[0, default: [:]].keys.sorted().compactMap { file -> RunName? in
+                if case .run(let name) = FileName(file), name.shard == shard { name } else { nil }
+            }
+            reply.bytes =
+                BackupBase(through: mark(last), checkpoint: checkpoint, first: checkpoint.next, runs: runs).slab
+        case .run(let name, let offset):
+            let bytes = try #require(cluster.runs[0]?[FileName.run(name).description])
+            reply.bytes = Slab(Array(bytes.dropFirst(offset).prefix(BackupPart.chunkBytes)))
         case .checkpoint(let index, _): reply.bytes = Slab(node.disk.bytes(.checkpoint(shard, index)))
         case .entries(let index) where checkpoint <= index && index <= last:
             reply.previous = mark(index)
@@ -133,6 +142,20 @@ struct BackupTests {
         expect(.valid, "the replay starts from")
         for name in files.names() where name.hasPrefix("checkpoint-00001") { files.remove(name) }
         expect(.invalid, "is missing or damaged")
+    }
+
+    @Test func aBaseWithSortedRuns() throws {
+        cluster.passHorizon(1)
+        cluster.writeRuns(1)
+        let checkpoint = cluster.indexes[1]
+        cluster.checkpointEverywhere(1, on: [0])
+        cluster.journal = []
+        settleWindow()
+        try backUp(checkpoint: checkpoint)
+        expect(.valid)
+        let run = try #require(files.names().first { $0.hasSuffix(".run") })
+        files.remove(run)
+        expect(.invalid, run)
     }
 
     @Test func damagedMissingAndForeignFiles() throws {

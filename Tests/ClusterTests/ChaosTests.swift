@@ -35,13 +35,47 @@ private final class Chaos {
 }
 
 extension TimedProcesses {
+    /// In both, a shard loses its quorum although its leader lives.
+    @Test(arguments: [
+        ("{nodes: 6, shards: 2}", "[{at: 2s, kill: [1, 4, 6], for: 4s}]\nexpect: {kill: {outage: 2s}}", true),
+        ("{nodes: 3, shards: 1}", "[{at: 2s, kill: follower:1, for: 4s}, {at: 2s, kill: follower:1, for: 4s}]", false),
+    ])
+    func aLostQuorumIsMeasured(cluster: String, faults: String, hasLimit: Bool) throws {
+        let place = try LocalCluster()
+        defer { place.end() }
+        let load = "{rate: 500, steady: 2s, mix: transfers}"
+        let file = try place.file(
+            "s.yaml", "version: 1\nname: s\ncluster: \(cluster)\nload: \(load)\nfaults: \(faults)")
+        let arguments = ["chaos", "run", file, "--out", "\(place.root)/run", "--json"]
+        let outcome = try place.launch([LocalCluster.binary()] + arguments).wait(seconds: 180)
+        #expect(outcome.json["longestOutageMs"] as? Double ?? 0 > 3_500, "\(outcome)")
+        #expect(outcome.json["safety"] as? String == "valid" && outcome.code == (hasLimit ? 1 : 0), "\(outcome)")
+    }
+
+    @Test func aSeriesOfSeedsOnTheClusterThatIsNamed() throws {
+        let cluster = try LocalCluster.up(nodes: 3, shards: 2)
+        defer { cluster.end() }
+        let (out, junit) = ("\(cluster.root)/runs", "\(cluster.root)/runs.xml")
+        let other = try cluster.run("chaos", "run", "leader-faults")
+        #expect(other.code == 64 && other.error.contains("cluster of its own"), "\(other)")
+        let flags = [
+            "--seed", "1", "--count", "2", "--duration", "10s", "--rate", "200", "--out", out, "--junit", junit,
+        ]
+        let outcome = try cluster.start(["chaos", "run", "--json"] + flags).wait(seconds: 240)
+        #expect(try cluster.status().nodes.contains { $0.accepted ?? 0 > 0 }, "\(outcome)")
+        #expect(try FileManager.default.contentsOfDirectory(atPath: out).sorted() == ["seed-1", "seed-2"])
+        let xml = try String(contentsOfFile: junit, encoding: .utf8)
+        #expect(xml.matches(of: /classname="seed [12]" name="safety"\/>/).count == 2, "\(xml)")
+    }
+
     @Test func aScenarioWithAVerdict() throws {
         let chaos = try Chaos()
         defer { chaos.place.end() }
         let outcome = try chaos.child.wait(seconds: 120)
         // On a busy machine the baseline may not be steady.
         #expect(Load.ends.contains(outcome.code), "\(outcome)")
-        #expect(outcome.error.contains("fault 2 is over"), "\(outcome)")
+        #expect(
+            outcome.error.contains("fault 2 is over") && !outcome.error.contains("'settle' was killed"), "\(outcome)")
         #expect(["run.json", "scenario.yaml", "report.html"].allSatisfy { chaos.hasFile($0) })
         #expect(chaos.place.processes.isEmpty)
         // A run that is inconclusive keeps its cluster.
@@ -50,7 +84,7 @@ extension TimedProcesses {
         let again = try chaos.place.launch([LocalCluster.binary(), "chaos", "check", chaos.run, "--json"]).wait()
         #expect(again.code == outcome.code, "\(again)")
         let faults = try #require(again.json["faults"] as? [[String: Any]], "\(again)")
-        #expect(faults.map { $0["effective"] as? Bool } == [true, true], "\(again)")
+        #expect(faults.map { $0["injected"] as? Bool } == [true, true], "\(again)")
         #expect(again.json["lost"] as? Int == 0 && again.json["duplicated"] as? Int == 0, "\(again)")
         // By default, every part of the main path happens and is checked.
         let counts = (again.json["mainPath"] as? [String: Any])?["counts"] as? [String: Int]
@@ -106,7 +140,7 @@ extension RealProcesses {
         #expect(errors?["settlement"]?.contains("at the central bank, but") == true, "\(outcome)")
         #expect(outcome.json["lost"] as? Int == 0 && outcome.json["duplicated"] as? Int == 0, "\(outcome)")
         let faults = try #require(outcome.json["faults"] as? [[String: Any]], "\(outcome)")
-        #expect(faults.map { $0["effective"] as? Bool } == [true, true], "\(outcome)")
+        #expect(faults.map { $0["injected"] as? Bool } == [true, true], "\(outcome)")
         #expect(outcome.error.contains("fault 1 is over") && outcome.error.contains("fault 2 is over"), "\(outcome)")
         #expect(place.processes.isEmpty)
     }

@@ -27,6 +27,30 @@ extension RealProcesses {
         try cluster.awaitHealth("healthy: ", code: 0)
     }
 
+    @Test func deadBanksGatewaysAndCardLinksAreNotHealthy() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, banksAuthorise: true, gateways: 1, "--replicas", "1")
+        defer { cluster.end() }
+        for (target, text) in [("banks", "the simulated banks are stopped"), ("gateway:1", "gateway 1 is stopped")] {
+            try cluster.mustRun(["cluster", "kill", target])
+            try cluster.awaitHealth("degraded: \(text)", code: 4)
+            #expect(try cluster.run("cluster", "status", "--json").json["health"] as? String == "degraded")
+            // A restart does not wait for them.
+            try cluster.restart(.node(1))
+            try cluster.mustRun(["cluster", "heal"])
+            try cluster.awaitHealth("healthy: ", code: 0)
+        }
+        // The card link cannot start while a directory is in the place of its lock.
+        try cluster.down()
+        let lock = "\(cluster.path)/gateway/card-link-3006.lock"
+        try FileManager.default.removeItem(atPath: lock)
+        try FileManager.default.createDirectory(atPath: lock, withIntermediateDirectories: false)
+        try cluster.upAgain()
+        try cluster.awaitHealth("degraded: the card link is not ready", code: 4)
+        try FileManager.default.removeItem(atPath: lock)
+        try cluster.mustRun(["cluster", "restart", "cards"])
+        try cluster.awaitHealth("healthy: ", code: 0)
+    }
+
     @Test func aPartitionedNodeAndThenALostQuorum() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, ownNetwork: true)
         defer { cluster.end() }

@@ -25,10 +25,12 @@ struct DemoTests {
     @Test func theSurgeClaimsOnlyWhatItReached() {
         #expect(surge(decided: 79_950, accepted: 76_000)[0] == "79,950 TPS for 8 s, of 80,000 offered")
         #expect(surge(decided: 61_000, accepted: 58_000)[0].hasPrefix("61,000 TPS for 8 s: this machine fell behind"))
-        // Timeouts are decisions too.
-        #expect(surge(decided: 80_000, accepted: 50_000)[0].contains("fell behind"))
-        let troubled = surge(decided: 80_000, accepted: 75_000) { ($0.unknown, $0.notSent) = (3, 1_200) }
-        #expect(troubled.last == "3 timed out, 1,200 not sent")
+        // Timeouts are decisions too, but serve nobody.
+        let troubled = surge(decided: 80_000, accepted: 50_000) {
+            $0.availability = Availability(served: 400_000, unserved: [.bankBlamed: 240_000])
+        }
+        #expect(troubled[0].hasPrefix("50,000 TPS for 8 s: this machine fell behind"))
+        #expect(troubled.last == "availability 62.5% (240,000 blamed on banks)")
     }
 
     private func screen(rates: [UInt64]) -> DemoScreen {
@@ -45,7 +47,7 @@ struct DemoTests {
     @Test func theChartHasABarForEachSecond() {
         var screen = screen(rates: [10_000, 0, 40_000, 80_000, 120_000])
         screen.mark("kill", at: 1)
-        screen.steps[.audit] = Array(repeating: "text", count: 11)
+        screen.steps[.audit] = Array(repeating: "text", count: 13)
         let chart = """
              80,000 TPS│         ██████
                       0│▂▂▂   █████████
@@ -63,7 +65,7 @@ struct DemoTests {
             screen.steps[step] = Array(repeating: String(repeating: "x", count: 67), count: count)
         }
         screen.notes = ["console", "closing"]
-        #expect(screen.summary(columns: 79).count <= 15)
+        #expect(screen.summary(columns: 79).count <= 17)
         for (columns, rows) in [(79, 23), (200, 60), (39, 11), (1, 0)] {
             let lines = screen.live(columns: columns, rows: rows)
             #expect(lines.count <= rows && lines.allSatisfy { $0.displayWidth <= columns })

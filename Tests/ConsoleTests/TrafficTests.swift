@@ -24,15 +24,41 @@ struct TrafficTests {
         state.update(try ScriptedCluster().snapshot())
         state.update(
             [1: meters(cpu: 10, [.accepted: 5_000, .voided: 70]), 2: meters(cpu: 9, [.accepted: 900])], time: 0)
-        #expect(state["health"].contains("– 0 of 0 payments") && state["rejections"] == "No payment was rejected.")
+        #expect(state["rejections"] == "No payment was rejected.")
         let busy = meters(cpu: 11, [.accepted: 5_900, .voided: 70, .reserved: 999, .debtorOffline: 45, .amountZero: 5])
         // Node 2 has started again.
         state.update([1: busy, 2: meters(cpu: 0.1, [.accepted: 50])], time: 2_000_000_000)
-        #expect(state["health"].contains("95.0% 950 of 1,000 payments accepted"))
+        #expect(state["health"].contains("1,000 of 1,000 payments served"))
         #expect(state["rejections"].hasSuffix("of all debtor offline AB07 45 4.5% amount zero AM01 5 0.5%"))
         #expect(state["nodes"].contains("1 Beijing-A 50% 250 MB 5.0 MB/s 0.0 MB 2 Beijing-A 5% 250 MB"))
         state.update([1: busy], time: 32_000_000_000)
         #expect(state["rejections"] == "No payment was rejected.")
+    }
+
+    @Test func aClusterThatIsDownIsNeitherGreenNorFresh() throws {
+        var (state, snapshot) = (ConsoleState(), try ScriptedCluster().snapshot())
+        func meters(at second: Int) -> NodeMeters {
+            let shards = snapshot.status.shards.map {
+                "suanpan_shard_available_seconds_total{shard=\"\($0.id)\"} \(min(second, 12))\n"
+                    + "suanpan_shard_unavailable_seconds_total{shard=\"\($0.id)\"} \(max(second - 12, 0))\n"
+            }
+            return NodeMeters(
+                shards.joined() + "suanpan_decisions_total{outcome=\"accountBlocked\"} \(min(second, 12))")
+        }
+        func html(_ name: String) -> String { state.sections(isReadOnly: true).first { $0.name == name }!.markup.html }
+        state.update(snapshot)
+        for second in [0, 12] { state.update([1: meters(at: second)], time: UInt64(second) * 1_000_000_000) }
+        #expect(html("health").contains("good'>100%") && state["health"].contains("credits flow"))
+        #expect(!html("rejections").contains("class='old'"))
+
+        // One node is left for four seconds, and then none for four more.
+        for shard in snapshot.status.shards.indices { snapshot.status.shards[shard].leader = nil }
+        state.update(snapshot)
+        state.update([1: meters(at: 16)], time: 16_000_000_000)
+        state.update([:], time: 20_000_000_000)
+        #expect(html("health").contains("bad'>60%") && !html("health").contains("good"))
+        #expect(!state["health"].contains("credits flow"))
+        for name in ["payments", "rejections", "banks", "clearing"] { #expect(html(name).contains("class='old'")) }
     }
 
     @Test func theLatestPaymentsAreFinalAndHaveNames() {

@@ -56,7 +56,7 @@ struct DrawnScenarioTests {
         let single = targets.filter { target in
             switch target {
             case .node, .site, .busiest, .leader: true
-            case .list, .all: false
+            case .list, .all, .follower, .random: false
             }
         }
         return Set(single.map(\.description))
@@ -115,6 +115,44 @@ struct DrawnScenarioTests {
         for seed in 1...200 {
             let scenario = Self.drawn(UInt64(seed), .all)
             #expect(!scenario.mayStop && !scenario.steps.contains { $0.fault.kind == .wipe })
+        }
+    }
+}
+
+extension DrawnScenarioTests {
+    /// After an election, or without a process, the victim would have nothing to lose.
+    @Test(arguments: Scenario.Profile.allCases)
+    func aSecondFaultFindsItsVictimLeading(profile: Scenario.Profile) {
+        for seed in 1...UInt64(300) {
+            let scenario = Scenario.drawn(seed: seed, profile: profile, seconds: 60, rate: nil, cluster: .init())
+            func begin(_ step: Scenario.Step) -> Double {
+                if case .at(let time) = step.begins { time } else { step.wait }
+            }
+            let rounds = Dictionary(grouping: scenario.steps) {
+                if case .after(let number) = $0.begins { number } else { 0 }
+            }
+            for round in rounds.values where round.count > 1 {
+                #expect(round.count == 2 && begin(round[1]) - begin(round[0]) < 0.1, "seed \(seed)")
+                switch round[0].fault {
+                case .partition, .slow, .disk(_, .stall), .disk(_, .slow), .clock(_, milliseconds: -500...500): break
+                default: Issue.record("seed \(seed): \(round[0].fault) deposes its victim at once")
+                }
+            }
+            for step in scenario.steps {
+                if case .disk(_, .full) = step.fault { #expect(step.seconds > 1, "the node must notice it") }
+            }
+        }
+    }
+
+    @Test(arguments: Scenario.Profile.allCases)
+    func aClusterThatExistsGetsItsOwnNodesAndOnlyWhatItAllows(profile: Scenario.Profile) throws {
+        let ids = [2, 5, 9].map { NodeID($0) }
+        let layout = Scenario.Layout(nodes: zip(ids, ["Xian", "Wuhan", "Jinan"]).map { ($0, $1) }, kinds: [.kill])
+        let scenario = Scenario.drawn(seed: 3, profile: profile, seconds: 300, rate: nil, on: layout)
+        #expect(scenario.cluster == nil && scenario.windows == nil && scenario.steps.isEmpty == (profile == .disk))
+        for step in scenario.steps {
+            guard case .kill(let target) = step.fault else { return #expect(step.fault.kind == .kill) }
+            #expect(target.description.wholeMatch(of: /[259,]+|all|leader:busiest|site:(Xian|Wuhan|Jinan)/) != nil)
         }
     }
 }

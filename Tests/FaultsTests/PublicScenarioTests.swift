@@ -32,6 +32,7 @@ struct PublicScenarioTests {
             let cluster = try #require(scenario.cluster, "\(file)")
             #expect((3...6).contains(cluster.nodes), "\(file)")
             #expect(scenario.load.rate ?? .max <= 10_000, "\(file)")
+            #expect(!file.contains("at-peak") || scenario.load.percent ?? 0 >= 70, "\(file)")
             #expect(scenario.plannedEnd <= 30, "\(file)")
         }
     }

@@ -270,7 +270,34 @@ struct ScenarioFileTests {
         try check(Self.head + "faults:\n  - {at: 5s, \(fault), for: 2s}\n", problem, remedy)
     }
 
+    @Test func repetitionsPercentagesAndExpectations() throws {
+        let scenario = try read(
+            """
+            version: 1
+            name: a
+            load: {rate: 60%}
+            faults:
+              - {at: 5s, every: 3s, times: 3, kill: follower:2, for: 1s}
+              - {after: 1, wait: 1s, every: 2s, times: 2, pause: random, for: 1s}
+              - {after: 2, kill: follower:directory, for: 1s}
+            expect: {availability: 99.95%, p99: 800ms}
+            """)
+        #expect(scenario.steps.map(\.begins) == [.at(5), .at(8), .at(11), .after(3), .after(3), .after(5)])
+        #expect(scenario.steps.map(\.number) == Array(1...6) && scenario.steps.map(\.wait) == [0, 0, 0, 1, 3, 0])
+        #expect(scenario.steps[2].fault == .kill(.follower(ShardID(2))) && scenario.steps[3].fault == .pause(.random))
+        #expect(scenario.load.percent == 60 && !scenario.load.isOverload)
+        #expect(scenario.leastAvailability == 99.95 && scenario.longestP99 == 0.8)
+        #expect(try read(scenario.yaml) == scenario)
+        let overload = try read("version: 1\nname: a\nload: {overload: true, for: 1s}\n")
+        #expect(try overload.load.isOverload && read(overload.yaml) == overload)
+    }
+
     private static let wrongTops = [
+        ("name: a\nload: {rate: ▸0%}\nfaults: []", "rate is '0%'", "1%"),
+        ("name: a\nexpect: {availability: ▸0.99}\nfaults: []", "availability is '0.99'", "99.9%"),
+        ("name: a\nfaults: [{at: 5s, kill: 1, for: 1s, times: ▸3}]", "go together", "every: 3s"),
+        ("name: a\nfaults: [{at: 5s, kill: 1, every: ▸1s, times: 3}]", "has not ended", "shorter"),
+        ("name: a\ncluster: {}\nfaults: [{at: 5s, kill: ▸follower:13}]", "no shard 13", "1 to 12"),
         ("name: ▸my/test\nfaults: []", "name is 'my/test'", "hyphens"),
         ("name: a\ncluster: {sites: ▸3, shards: 6}\nfaults: []", "sites is '3'", "3x2"),
         ("name: a\ncluster: {latency: ▸101ms}\nfaults: []", "latency is too long", "100ms"),

@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanFaults
 import SuanpanLocalCluster
 import SuanpanText
 import SuanpanWire
@@ -146,6 +147,42 @@ struct ClusterHealthTests {
         #expect(status.health.text(in: here) == "degraded: node 2 is catching up: wait\n")
         status.nodes[1].state = .starting
         #expect(status.health.text(in: here) == "degraded: node 2 is starting: wait\n")
+    }
+
+    @Test("a node that has every entry on its disk, and thousands left to apply, is not in sync")
+    func aNodeThatReplays() throws {
+        var status = try ClusterStatus.sample()
+        status.nodes[1].catchingUp = [2, 3]
+        #expect(status.health.text(in: here) == "degraded: node 2 is catching up: wait\n")
+        #expect(!status.areBack([2]) && !status.isOperational && status.areBack([1, 3]))
+        #expect(status.table(in: here).contains(/catching up +shards 2 3\nin sync +the directory and shard 1\n/))
+        status.shards[0].isStalled = true
+        #expect(status.health.level == .down && status.health.reasons[0] == "shard 1 cannot clear payments")
+    }
+
+    @Test func whichFaultsTakeAQuorum() throws {
+        // Shard 1 is on the nodes 2 to 4, shard 2 on 3 to 5, and shard 3 on 4 to 6.
+        let status = try ClusterStatus.sample(nodes: 6)
+        func stopped(_ faults: Fault...) throws -> [UInt16] {
+            try status.shardsWithoutQuorum(during: faults.map { try ActiveFault($0, in: status) }).map(\.rawValue)
+                .sorted()
+        }
+        let (three, four) = (Target.node(NodeID(3)), Target.node(NodeID(4)))
+        #expect(try stopped() == [] && stopped(.kill(four)) == [] && stopped(.partition(.ring)) == [])
+        #expect(try stopped(.kill(Target("1,4,6")!)) == [3])
+        #expect(try stopped(.disk(three, .stall), .partition(.around(four))) == [1, 2])
+        #expect(try stopped(.partition(.clients(four))) == [] && stopped(.partition(.clients(.all))) == [1, 2, 3])
+    }
+
+    @Test func followersAndRandomNodesRun() throws {
+        var status = try ClusterStatus.sample(shards: 2)
+        #expect(try Target("follower:1")?.nodes(in: status) == [NodeID(1)], "it leads nothing")
+        status.stop(1)
+        #expect(try Target("follower:1")?.nodes(in: status) == [NodeID(3)])
+        for _ in 0..<20 {
+            let cut = try Fault.partition(.between(.random, .node(NodeID(2)), isOneWay: true)).fixed(in: status)
+            #expect(cut == .partition(.between(.node(NodeID(3)), .node(NodeID(2)), isOneWay: true)))
+        }
     }
 
     @Test func creditsThatHaveStopped() throws {

@@ -28,13 +28,14 @@ struct MonitoringTests {
 
     @Test func queriesUseOnlyMetricsThatNodesExport() {
         let metrics = Set((Metric.all + Metric.gateway + Metric.cardLink + Metric.backup).flatMap(\.samples))
+            .union(Self.alerts.matches(of: /record: (\S+)/).map { String($0.1) })
         // Prometheus adds the last four: see ClusterTopology.metricTargets.
         let labels = Set(
             (Metric.all + Metric.gateway + Metric.cardLink + Metric.backup).flatMap(\.labels) + [
                 "cluster", "node", "gateway", "alertname",
             ])
         for file in [Self.alerts, Self.dashboard] {
-            let queried = Set(file.matches(of: /suanpan_[a-z_]+/).map { String($0.0) })
+            let queried = Set(file.matches(of: /[a-z:]*suanpan_[a-z_:]+/).map { String($0.0) })
             #expect(queried.count > 10 && queried.isSubset(of: metrics), "unknown: \(queried.subtracting(metrics))")
 
             let compared = file.matches(of: /([a-z_]+)='/).map { String($0.1) }

@@ -106,8 +106,8 @@ struct AlertRule: Decodable {
     var annotations: [String: String]
 
     static func all(in file: String) throws -> [AlertRule] {
-        struct Group: Decodable { var rules: [AlertRule] }
-        return try YAMLDecoder().decode([String: [Group]].self, from: file).values.joined().flatMap(\.rules)
+        let rules = try Yams.compose(yaml: file)?["groups"]?.array().flatMap { $0["rules"]?.array() ?? [] } ?? []
+        return try rules.filter { $0["record"] == nil }.map { try YAMLDecoder().decode(from: Yams.serialize(node: $0)) }
     }
 }
 

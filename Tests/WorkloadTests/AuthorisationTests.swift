@@ -46,10 +46,10 @@ struct AuthorisationTests {
     func once() {
         var open = OpenPayments()
         open.add(Self.id(7), intended: 100, sent: 110)
-        let unknown = open.end(Self.id(8))
+        let unknown = open.end(Self.id(8))?.intended
         let other = open.end(payment(18, 2, 5, sequence: 7, instructing: 1).id)
-        let first = open.end(Self.id(7))
-        let second = open.end(Self.id(7))
+        let first = open.end(Self.id(7))?.intended
+        let second = open.end(Self.id(7))?.intended
         #expect(unknown == nil && other == nil && first == 100 && second == nil)
     }
 
@@ -58,11 +58,11 @@ struct AuthorisationTests {
         var open = OpenPayments()
         open.add(Self.id(7), intended: 100, sent: 110)
         open.add(Self.id(7), intended: 200, sent: 210)
-        let ends = (0..<3).map { _ in open.end(Self.id(7)) }
+        let ends = (0..<3).map { _ in open.end(Self.id(7))?.intended }
         #expect(ends == [100, 100, nil])
         // It may be sent again after its end.
         open.add(Self.id(7), intended: 300, sent: 310)
-        let last = open.end(Self.id(7))
+        let last = open.end(Self.id(7))?.intended
         #expect(last == 300)
     }
 
@@ -75,7 +75,9 @@ struct AuthorisationTests {
             open.add(Self.id(sequence), intended: sequence, sent: sequence)
         }
         var ended = 0
-        for sequence in sequences.shuffled(using: &random) where open.end(Self.id(sequence)) == sequence { ended += 1 }
+        for sequence in sequences.shuffled(using: &random) where open.end(Self.id(sequence))?.intended == sequence {
+            ended += 1
+        }
         let left = open.endOldest(sentBefore: .max)?.id
         #expect(ended == sequences.count && left == nil)
     }
@@ -84,13 +86,13 @@ struct AuthorisationTests {
     func overdue() {
         var open = OpenPayments()
         for sequence in UInt64(1)...3 { open.add(Self.id(sequence), intended: sequence * 10, sent: sequence * 100) }
-        let ended = open.end(Self.id(1))
+        let ended = open.end(Self.id(1))?.intended
         let early = open.endOldest(sentBefore: 200)?.id
         let second = open.endOldest(sentBefore: 201)
         let third = open.endOldest(sentBefore: 201)?.id
-        let late = open.end(Self.id(2))
+        let late = open.end(Self.id(2))?.intended
         #expect(ended == 10 && early == nil && third == nil && late == nil)
-        #expect(second?.id == Self.id(2) && second?.intended == 20)
+        #expect(second?.id == Self.id(2) && second?.payment.intended == 20)
     }
 
     // MARK: - A load
@@ -144,6 +146,27 @@ struct AuthorisationTests {
         let refused = try #require(result.apart["debtorOffline"])
         #expect(result.apart.count == 1 && refused.count > 100 && refused.p99Ms > 0)
         #expect(result.rejected.isEmpty && result.accepted + refused.count == 1_000)
+    }
+
+    @Test("a bank that is offline counts against the network, unless a fault has stopped it or its shard's quorum")
+    func blamedBank() async throws {
+        let dead = Population.generate().banks[0].participant
+        let cluster = try LoopbackCluster(behaviour: .init(bankTime: .milliseconds(30), offline: dead))
+        defer { try? cluster.stop() }
+        func run(banks: [ParticipantID?], shards: Set<ShardID> = []) async throws -> LoadResult {
+            let configuration = try Self.configuration(cluster, .rate(2_000, seconds: 0.5))
+            configuration.excuses.update(stoppedBanks: banks, shardsWithoutQuorum: shards)
+            return try await LoadRunner.run(configuration)
+        }
+        let blamed = try await run(banks: [ParticipantID(2_999)])
+        let count = try #require(blamed.rejected["debtorOffline"])
+        #expect(blamed.availability == Availability(served: 1_000 - count, unserved: [.bankBlamed: count]))
+        #expect(blamed.availabilityWithQuorum == blamed.availability && blamed.p99WithQuorumMs >= 30)
+        #expect(try await run(banks: [dead]).availability == Availability(served: 1_000))
+        let all = try await run(banks: [nil])
+        #expect(all.availability.share == 1 && all.longestOutageMs == 0)
+        let stopped = try await run(banks: [], shards: Set((1...6).map { ShardID($0) }))
+        #expect(stopped.availability == blamed.availability && stopped.availabilityWithQuorum.offered < 10)
     }
 
     @Test("without a line the outcome is unknown")

@@ -91,7 +91,7 @@ struct LoadRunnerTests {
         let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(30)))
         defer { try? cluster.stop() }
         let result = try await LoadRunner.run(try Self.configuration(cluster, .rate(1_000, seconds: 0.5)))
-        #expect(result.accepted == 500 && result.p50Ms >= 30 && result.longestGapMs >= 30)
+        #expect(result.accepted == 500 && result.p50Ms >= 30 && result.longestOutageMs >= 30)
     }
 
     @Test("connections that are reset all the time lose no payment", arguments: [1, 20])
@@ -135,10 +135,10 @@ struct LoadRunnerTests {
         #expect(first.split(separator: " ").dropFirst(3).first == "0" && first.contains(reason), "\(first)")
         let refused = result.refusedCount
         #expect(result.rejected.isEmpty && refused > 0 && refused + result.unknown == result.sent)
-        #expect(result.undecided?.contains(reason.prefix(9)) == true, "\(result)")
+        #expect(result.unserved?.contains(reason.prefix(9)) == true, "\(result)")
         // The user learns that the load waits, and sees the last replies. The gap lasts from the beginning to the end.
         let wait = try #require(lines.firstIndex { $0.hasPrefix("waiting up to 1 s for ") }, "\(lines)")
-        #expect(wait < lines.count - 1 && result.longestGapMs > 1_500, "\(lines) \(result)")
+        #expect(wait < lines.count - 1 && result.longestOutageMs > 1_500, "\(lines) \(result)")
         #expect(result.text.split(separator: "\n").contains { $0.hasPrefix("latency p50") && $0.hasSuffix(" -") })
     }
 
@@ -156,7 +156,7 @@ struct LoadRunnerTests {
         let live = Mutex<[String]>([])
         configuration.live = { line in live.withLock { $0.append(line) } }
         let result = try await LoadRunner.run(configuration)
-        #expect(result.accepted > 0 && result.undecided != nil)
+        #expect(result.accepted > 0 && result.unserved != nil)
         #expect(result.refusal?.contains("does not know the CA") == true, "\(result)")
         let lines = live.withLock { $0 }
         #expect(lines.contains { $0.contains("connections are refused") }, "\(lines)")

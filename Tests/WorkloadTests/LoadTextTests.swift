@@ -80,16 +80,17 @@ struct LoadTextTests {
         var result = LoadResult()
         result.offeredRate = 20_000
         result.acceptedPerSecond = 19_950.4
-        result.sent = 600_000
+        (result.sent, result.availability.served) = (600_000, 600_000)
         result.accepted = 599_000
         (result.p50Ms, result.p90Ms, result.p99Ms, result.p999Ms, result.p9999Ms) = (1.25, 2.5, 12.5, 20, 25)
-        (result.maxMs, result.longestGapMs) = (30.125, 40)
+        (result.maxMs, result.longestOutageMs) = (30.125, 40)
         result.cpuMicrosPerTransaction = 1.75
         result.generatorBusy = 0.25
         let text = """
             load
             offered load, TPS       20000
             throughput, TPS         19950
+            availability            100%
             sent                    600000
             not sent                0
             sent late               0
@@ -101,7 +102,7 @@ struct LoadTextTests {
             latency p99.9, ms       20.0
             latency p99.99, ms      25.0
             latency max, ms         30.13
-            longest stall, ms       40.0
+            longest outage, ms      40.0
             CPU per payment, µs     1.75
             generator busy at most  25%
 

@@ -122,22 +122,16 @@ struct MeasurementTests {
         let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(20)))
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .rate(2_000, seconds: 1))
-        let log = AcceptanceLog()
-        configuration.acceptances = log
+        let accepted = Mutex<[UInt64]>([])
+        configuration.shardFigures = { counts, _ in accepted.withLock { $0 = counts } }
         let slow = Atomic<UInt64>(0)
         configuration.interval = { interval in slow.add(interval.slow, ordering: .relaxed) }
         configuration.intervalSeconds = 0.3
         configuration.slowMs = { 10 }
-        let begin = Clocks.monotonic()
         let result = try await LoadRunner.run(configuration)
-        let (recorded, end) = (log.recorded(), Clocks.monotonic())
-        let shards = (1...6).map { ShardID($0) }
-        #expect(shards.reduce(0) { $0 + recorded.count(of: $1, from: begin, to: end) } == result.accepted)
+        let counts = accepted.withLock { $0 }
+        #expect(counts.reduce(0, +) == result.accepted && counts.dropFirst().allSatisfy { $0 > 0 })
         #expect(slow.load(ordering: .relaxed) == result.accepted && result.accepted == 2_000)
-        // The ledger time of these nodes counts requests.
-        #expect(shards.allSatisfy { recorded.first(of: $0, decidedAfter: WallTime(1)) != nil })
-        #expect(shards.allSatisfy { recorded.first(of: $0, decidedAfter: WallTime(1_000_000)) == nil })
-        #expect(log.recorded(since: end + .seconds(1)).first(of: ShardID(1), decidedAfter: .zero) == nil)
     }
 
     @Test("the delay of notifications counts from the ledger time")

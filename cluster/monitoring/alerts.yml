@@ -1,6 +1,25 @@
 # Made by 'suanpan cluster generate alerts' for Suanpan <%version%> and cluster <%cluster%>.
 # <%! The comment above each alert goes into docs/reference/metrics.md. %>
 groups:
+  - name: suanpan-availability
+    rules:
+      # The share of the last scrape interval in which a shard could decide payments. A replica that is cut off knows
+      # less than the others, so the highest share counts. A shard whose nodes are all down has 0.
+      - record: shard:suanpan_available:ratio
+        expr: "max by (cluster, shard) (irate(suanpan_shard_available_seconds_total[2m]) /
+          (irate(suanpan_shard_available_seconds_total[2m]) + irate(suanpan_shard_unavailable_seconds_total[2m]) > 0)
+          and suanpan_shard_available_seconds_total) or 0 * group by (cluster, shard)
+          (last_over_time(suanpan_shard_available_seconds_total[5m]) or shard:suanpan_available:ratio and on (cluster)
+          up) unless on (cluster, shard) suanpan_shard_available_seconds_total"
+      # The share of the payments that were served, of those that reached a leader. A decline is served.
+      - record: cluster:suanpan_served:ratio
+        expr: "clamp_min(1 - sum by (cluster) (rate(suanpan_shard_failed_payments_total[1m])) / (sum by (cluster)
+          (rate(suanpan_decisions_total{outcome!~'reserved|noted|notReserved|notFailed'}[1m]) or
+          rate(suanpan_shard_failed_payments_total{cause='refused'}[1m])) > 0), 0)"
+      # The lower of both. No node can count the payments that reach no leader, so the time stands for those.
+      - record: cluster:suanpan_availability:ratio
+        expr: "cluster:suanpan_served:ratio < avg by (cluster) (shard:suanpan_available:ratio) or avg by (cluster)
+          (shard:suanpan_available:ratio)"
   - name: suanpan
     rules:
       # a ledger's sums do not match: a bug
@@ -135,6 +154,23 @@ groups:
           summary: "Shard {{ $labels.shard }} has no leader. Its payments wait."
           remedy: "Start the stopped nodes. This command names them: suanpan cluster status<%dir%>"
           runbook: "docs/operating/runbook.md#a-shard-has-no-leader"
+      # the error budget of 99.99% availability burns 14.4 times too fast over an hour, or 6 times over six hours
+      - alert: SuanpanAvailabilityBurn
+        # These rates and windows are those of the Site Reliability Workbook, chapter 5. They have used 2% and 5% of
+        # the budget of 30 days. The short windows end the alert soon after the cause. The counts are the share of
+        # a window that has samples, so that a new cluster has the budget of the whole window.
+        expr: "(1 - avg_over_time(cluster:suanpan_availability:ratio[1h])) *
+          count_over_time(cluster:suanpan_availability:ratio[1h:15s]) / 240 > 14.4 * 0.0001 and
+          1 - avg_over_time(cluster:suanpan_availability:ratio[5m]) > 14.4 * 0.0001 or
+          (1 - avg_over_time(cluster:suanpan_availability:ratio[6h])) *
+          count_over_time(cluster:suanpan_availability:ratio[6h:1m]) / 360 > 6 * 0.0001 and
+          1 - avg_over_time(cluster:suanpan_availability:ratio[30m]) > 6 * 0.0001"
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Lately the network has been {{ $value | humanizePercentage }} unavailable. Its budget is 0.01%."
+          remedy: "See which shards, in the dashboard, and what is wrong now: suanpan cluster status<%dir%>"
+          runbook: "docs/operating/monitoring.md#availability"
       # the cluster sheds load
       - alert: SuanpanOverloaded
         expr: "sum by (cluster) (rate(suanpan_refusals_total{reason=~'overloaded|tooManyConnections'}[1m])) > 0"

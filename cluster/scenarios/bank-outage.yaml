@@ -1,9 +1,9 @@
 # Zengin, October 2023: the relay computers of ten Japanese banks failed, and five million transfers were delayed. Here
-# the largest bank stops responding, and its payments are rejected. Latency and late payments are those of the other
-# banks. A shard with no other debtor accepts nothing meanwhile, so only the recovery has a limit.
+# the largest bank stops responding, and its payments are rejected. Outages, latency and late payments are those of the
+# other banks.
 version: 1
 name: bank-outage
 cluster: {nodes: 3, shards: 6}
 faults:
   - {at: 5s, bank: 17, for: 8s}
-expect: {bank: {recovery: 20s}}
+expect: {bank: {outage: 1s, recovery: 20s}}

@@ -3,7 +3,7 @@
 version: 1
 name: city-power-loss-at-peak
 cluster: {sites: 3x2, shards: 12}
-load: {rate: 10000}
+load: {rate: 70%, warmUp: 2s}
 faults:
   - {at: 5s, powerOff: site:Shenzhen, for: 8s}
   - {after: 1, wait: 3s, powerOff: site:Beijing, for: 4s}

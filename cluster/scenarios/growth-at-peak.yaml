@@ -3,6 +3,6 @@
 version: 1
 name: growth-at-peak
 cluster: {nodes: 3, shards: 6}
-load: {rate: 10000}
+load: {rate: 70%, warmUp: 2s}
 faults:
   - {at: 5s, add-node: [Beijing, Shanghai, Shenzhen]}

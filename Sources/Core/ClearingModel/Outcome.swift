@@ -158,6 +158,10 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     /// Whether ISO's ExternalStatusReason1Code has no code for this outcome. Then ``isoReason`` is one of this network,
     /// and a message has it in `Prtry` instead of `Cd`.
     public var hasProprietaryReason: Bool { self == .authorisationRequired || self == .notFailed }
+    /// Whether the authoriser is said to have timed out, or to be offline. The network may have been the late one.
+    @inlinable public var blamesBank: Bool {
+        self == .debtorTimeout || self == .creditorTimeout || self == .debtorOffline || self == .creditorOffline
+    }
     public var isAccepted: Bool { self == .accepted }
     /// Whether the ledger keeps this outcome for the id. It keeps nothing for the ids of a day that is not open, and
     /// nothing for authorisation responses and notes that come at the wrong time.

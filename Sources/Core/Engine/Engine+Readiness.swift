@@ -1,3 +1,5 @@
+import SuanpanClearingModel
+
 extension Engine {
     /// Why no other node may stop yet, one line for each reason, with what to do. Empty = this node is ready: it has
     /// all its replicas, and each of them votes, has heard from a leader in this process, has caught up, and lacks
@@ -16,13 +18,18 @@ extension Engine {
                 return "\(name): it is fetching runs; do: wait"
             }
             if isBackfilling(group) { return "\(name): it is fetching old entries; do: wait" }
-            if group.catchUp.isLevel(now: now) { return nil }
+            if isInSync(group.shard) { return nil }
             return "\(name): \(group.raft.leaderIsLive ? "it is catching up" : "it has no leader yet"); do: wait"
         }
         return replicas
             + unmetMembers.map {
                 "node \($0.node) runs, but is not connected: \($0.absence ?? "?"); do: check names and addresses"
             }
+    }
+
+    /// Whether this node's replica applies within a second what the leader commits.
+    package func isInSync(_ shard: ShardID) -> Bool {
+        groups[shard].map { $0.catchUp.isLevel(applied: $0.applied, now: now) } ?? false
     }
 
     /// Whether the replica lacks old entries, and a peer lacks fewer.

@@ -47,6 +47,7 @@ final class Housekeeping {
         returnPreferredLeaders(in: engine)
         reportBootstrapWait(in: engine)
         watchLeaders(in: engine)
+        engine.watchFollowerDelays()
         engine.windowWatch.run(in: engine)
         reportLeaderless(in: engine)
         engine.watchConnections()

@@ -28,6 +28,10 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var failoverMs: Double?
         /// For a leader: what blocks clearing or settlement. `nil` = nothing, or this node does not lead.
         public var blockers: [Blocker]?
+        /// True if this replica does not keep up with applying what its leader commits; otherwise `nil`.
+        public var isCatchingUp: Bool?
+        /// True for a leader that has been unable to commit or apply for two seconds; otherwise `nil`.
+        public var isStalled: Bool?
         /// Number of ordinals whose runs this replica lacks or has found damaged. `nil` = it is whole.
         public var missingRunRecords: UInt64?
         /// The ledger's running hash after `applied`, in hexadecimal digits. `nil` = it has none.

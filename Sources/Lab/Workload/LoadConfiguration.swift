@@ -59,8 +59,10 @@ package struct LoadConfiguration: Sendable {
     package var intervalSeconds = 1.0
     /// Called when the measurement begins, and when it is over.
     package var phase: @Sendable (LoadPhase) -> Void = { _ in }
-    /// Records when each shard accepts payments.
-    package var acceptances: AcceptanceLog?
+    /// Called at the end of every interval after the warm-up, with the payments that each shard has accepted so far, by
+    /// its number, and with the outages of `OutageMeter.take`.
+    package var shardFigures: @Sendable (_ accepted: [UInt64], _ outages: [Outage]) -> Void = { _, _ in }
+    package var excuses = Excuses()
     /// Called at the end of every interval: the payments that took longer than this are its `LoadInterval.slow`.
     package var slowMs: @Sendable () -> Double = { .infinity }
     /// Called at the end of every interval: the name under which its latencies count in `LoadResult.sectionP99Ms`.

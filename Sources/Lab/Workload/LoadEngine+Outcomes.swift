@@ -28,11 +28,16 @@ extension LoadEngine {
         identity * configuration.topology.placements.count + Int(shard.rawValue)
     }
 
-    /// Notes a payment that was sent, because its outcome may come by subscription.
-    @inline(__always)
-    func awaitOutcome(of payment: Instruction, intended: UInt64, sent: UInt64) {
-        if payment.needsAuthorisation { statistics.counts.withAuthorisation += 1 }
-        openPayments.add(payment.id, intended: intended, sent: sent)
+    /// Learns which banks and quorums the faults have stopped.
+    func followExcuses(_ now: MonotonicTime) {
+        let (excuses, elapsed) = (configuration.excuses.current, (now - start).nanoseconds)
+        if excuses.banks != statistics.service.excuses.banks {
+            for id in openPayments.markTouched(by: excuses) {
+                let shard = configuration.topology.slots.route(id)
+                statistics.service.outages.withdraw(from: Int(shard.rawValue), at: elapsed)
+            }
+        }
+        statistics.service.follow(excuses, at: elapsed)
     }
 
     func driver(_ driver: ClientDriver, ended output: ClientOutput) {
@@ -40,7 +45,6 @@ extension LoadEngine {
         guard !output.completions.isEmpty || !output.feeds.isEmpty else { return }
         let now = Clocks.monotonic()
         let elapsed = (now - start).nanoseconds
-        acceptances?.turn(now)
         for completion in output.completions {
             if completion.id.isNote {
                 noted(completion, now)
@@ -55,10 +59,13 @@ extension LoadEngine {
             case .decided(let decision): shard = decision.shard
             default: shard = configuration.topology.slots.route(completion.id)
             }
-            statistics.answered(completion.result, shard: Int(shard.rawValue), now)
-            // After `reserved` the payment stays open. If it is not open any more, a line has overtaken this reply.
-            if banksAuthorise, completion.result.isReserved || openPayments.end(completion.id) == nil { continue }
-            ended(completion.id, completion.result, shard, intended: intended, elapsed)
+            var payment = OpenPayment(intended: intended)
+            if banksAuthorise {
+                // After `reserved` the payment stays open. If it is not open any more, a line has overtaken this reply.
+                guard !completion.result.isReserved, let open = openPayments.end(completion.id) else { continue }
+                payment.isBankTouched = open.isBankTouched
+            }
+            ended(completion.id, completion.result, shard, payment, elapsed)
         }
         for (identity, event) in output.feeds { receive(event, identity: Int(identity), elapsed) }
     }
@@ -77,8 +84,8 @@ extension LoadEngine {
                 // The planter repeats its own payments.
                 let isPlanted = planter?.awaits(line.payment.id) == true
                 var isOwn = false
-                while let intended = openPayments.end(line.payment.id) {
-                    ended(line.payment.id, .decided(line.decision), part.shard, intended: intended, elapsed)
+                while let payment = openPayments.end(line.payment.id) {
+                    ended(line.payment.id, .decided(line.decision), part.shard, payment, elapsed)
                     isOwn = true
                 }
                 guard isOwn, !isPlanted, let outcome = line.decision.outcome else { continue }
@@ -93,19 +100,18 @@ extension LoadEngine {
         let elapsed = (now - start).nanoseconds
         // The client ends requests without a reply by itself, up to some milliseconds after the timeout.
         let maximumWait = (timeout + .milliseconds(100)).nanoseconds
-        while let (id, intended) = openPayments.endOldest(sentBefore: elapsed - min(elapsed, maximumWait)) {
-            ended(id, .unknown, configuration.topology.slots.route(id), intended: intended, elapsed)
+        while let (id, payment) = openPayments.endOldest(sentBefore: elapsed - min(elapsed, maximumWait)) {
+            ended(id, .unknown, configuration.topology.slots.route(id), payment, elapsed)
         }
     }
 
     /// Counts the end of a payment, and writes it to the journal.
     @inline(__always)
     private func ended(
-        _ id: TransactionID, _ result: RecordResult, _ shard: ShardID, intended: UInt64, _ elapsed: UInt64
+        _ id: TransactionID, _ result: RecordResult, _ shard: ShardID, _ payment: OpenPayment, _ elapsed: UInt64
     ) {
         outstanding -= 1
-        statistics.ended(id, result, intended: intended, elapsed: elapsed)
-        acceptances?.ended(result)
+        statistics.ended(id, payment, result, shard: Int(shard.rawValue), elapsed: elapsed)
         planter?.ended(id, result.finalOutcome)
         if let kept {
             kept.append(id, result)

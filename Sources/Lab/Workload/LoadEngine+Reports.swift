@@ -25,6 +25,8 @@ extension LoadEngine {
         }
         bankResponses = 0
         interval.reason = reasons.joined(separator: ", ")
+        let outages = statistics.service.takeOutages(at: (now - start).nanoseconds)
+        if isWarm { configuration.shardFigures(statistics.acceptedByShard, outages) }
         configuration.interval(interval)
         // After a wait, the last interval has the replies that the user has waited for. It may be very short. Its rates
         // would then be much higher than its counts.
@@ -40,7 +42,7 @@ extension LoadEngine {
 
     func finish(_ now: MonotonicTime) {
         report(now)
-        var result = statistics.result(now: now, open: outstanding)
+        var result = statistics.result(open: outstanding)
         result.payers = payers?.figures
         result.key = planter?.key
         result.errors = driver.errors
@@ -50,7 +52,6 @@ extension LoadEngine {
 
     func end(_ result: Result<LoadResult, any Error>) {
         phase = .ended
-        acceptances?.handOver()
         driver.close()
         finished.completeWith(result)
     }

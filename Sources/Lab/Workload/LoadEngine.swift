@@ -26,7 +26,6 @@ final class LoadEngine: ClientDriverOwner {
     var lanes: LoadLanes
     var journalFormat = JournalFormat()
     let kept: KeptJournal?
-    var acceptances: AcceptanceLog.Writer?
     /// Whether some payments need authorisation. Only then the load subscribes, and keeps a list of its open payments.
     let banksAuthorise: Bool
     var openPayments = OpenPayments()
@@ -108,7 +107,6 @@ final class LoadEngine: ClientDriverOwner {
         timeout = .milliseconds(UInt64(configuration.timeoutSeconds * 1_000))
         intervalSpan = MonotonicTime.Span(nanoseconds: UInt64(configuration.intervalSeconds * 1e9))
         warmUp = UInt64(configuration.warmUpSeconds * 1e9)
-        acceptances = configuration.acceptances.map { AcceptanceLog.Writer($0, shards: shards) }
         driver = try ClientDriver(
             loop: loop, topology: configuration.topology, identities: configuration.identities,
             configuration: configuration.clientConfiguration, owner: self)
@@ -129,7 +127,7 @@ final class LoadEngine: ClientDriverOwner {
     let tickInterval: MonotonicTime.Span? = .milliseconds(1)
 
     func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
-        acceptances?.turn(now)
+        if isTick { followExcuses(now) }
         if banksAuthorise, isTick { endOverdue(now) }
         switch phase {
         case .connecting(let since):
@@ -269,30 +267,35 @@ final class LoadEngine: ClientDriverOwner {
     func pay(_ payment: Instruction, identity: Int, _ intended: UInt64, _ elapsed: UInt64, _ now: MonotonicTime) {
         statistics.counts.offered += 1
         if elapsed - intended > LoadConfiguration.lateNanoseconds { statistics.counts.late += 1 }
-        guard hasRoom else {
-            statistics.counts.notSent += 1
-            return
-        }
+        let shard = configuration.topology.slots.route(payment.id)
+        guard hasRoom else { return count(payment, isSent: false, to: Int(shard.rawValue), intended, elapsed) }
         if configuration.batch == 1 {
-            let taken = driver.submit(payment, identity: identity, deadline: now + timeout, token: intended, now: now)
-            count(taken: taken, id: payment.id, now)
-            if taken, banksAuthorise { awaitOutcome(of: payment, intended: intended, sent: elapsed) }
+            let isSent = driver.submit(payment, identity: identity, deadline: now + timeout, token: intended, now: now)
+            count(payment, isSent: isSent, to: Int(shard.rawValue), intended, elapsed)
         } else {
-            let shard = configuration.topology.slots.route(payment.id)
             let lane = lanes.add(payment, identity: identity, shard: shard, intended, opened: elapsed)
             if lanes.isFull(lane) { send(lane, now) }
         }
     }
 
+    /// Counts a payment that was offered. If the load has subscribed, notes it too: its outcome may come that way.
     @inline(__always)
-    private func count(taken: Bool, id: TransactionID, _ now: MonotonicTime) {
-        guard taken else {
+    private func count(_ payment: Instruction, isSent: Bool, to shard: Int, _ intended: UInt64, _ elapsed: UInt64) {
+        guard isSent else {
             statistics.counts.notSent += 1
-            return
+            return statistics.service.notSent(to: shard, intended: intended, at: elapsed)
         }
         statistics.counts.sent += 1
         outstanding += 1
-        statistics.sent(shard: Int(configuration.topology.slots.route(id).rawValue), now)
+        if banksAuthorise {
+            let bank = payment.authoriser
+            if bank != nil { statistics.counts.withAuthorisation += 1 }
+            let isBankTouched = openPayments.add(
+                payment.id, intended: intended, sent: elapsed, authoriser: bank,
+                isBankTouched: statistics.service.excuses.touches(bank))
+            if isBankTouched { return }
+        }
+        statistics.service.outages.offered(to: shard, at: elapsed)
     }
 
     private func query(_ id: TransactionID, identity: Int, _ now: MonotonicTime) {
@@ -319,15 +322,10 @@ final class LoadEngine: ClientDriverOwner {
         let records = lanes.batches[batch].instructions
         let taken = driver.submit(
             records, identity: lanes.identity(lane), deadline: now + timeout, token: UInt64(batch), now: now)
-        statistics.counts.sent += UInt64(taken)
-        statistics.counts.notSent += UInt64(records.count - taken)
-        outstanding += taken
-        lanes.sent(batch, taken: taken)
-        for _ in 0..<taken { statistics.sent(shard: lanes.shard(lane), now) }
-        guard banksAuthorise else { return }
-        let elapsed = (now - start).nanoseconds
-        for position in 0..<taken {
-            awaitOutcome(of: records[position], intended: lanes.batches[batch].intended[position], sent: elapsed)
+        let (shard, elapsed) = (lanes.shard(lane), (now - start).nanoseconds)
+        for (position, intended) in lanes.batches[batch].intended.enumerated() {
+            count(records[position], isSent: position < taken, to: shard, intended, elapsed)
         }
+        lanes.sent(batch, taken: taken)
     }
 }

@@ -19,20 +19,20 @@ extension [LoadInterval] {
         return line.slope
     }
 
-    /// The first whole second after a moment in which the cluster decided the payments that were due, and few of them
+    /// The first whole second after a moment in which the cluster served the payments that were due, and few of them
     /// late. `nil` = there was none.
     ///
     /// - Parameters:
     ///   - moment: in seconds from the beginning of the load.
-    ///   - late: the part of the payments that may take longer than `LoadConfiguration.slowMs`, or get no decision.
+    ///   - late: the part of the payments that may take longer than `LoadConfiguration.slowMs`, or not be served.
     package func steadySecond(after moment: Double, late: Double) -> (begin: Double, end: Double)? {
         guard let first = firstIndex(where: { $0.end - $0.seconds >= moment }) else { return nil }
         for position in first..<Swift.max(first, count - 9) {
             let second = self[position..<position + 10]
             let due = second.reduce(0) { $0 + $1.offered }
-            let decided = second.reduce(0) { $0 + $1.accepted + $1.rejected }
-            let slow = second.reduce(0) { $0 + $1.slow + $1.refused + $1.unknown }
-            guard due > 0, decided * 100 >= due * 95, Double(slow) <= late * Double(due) else { continue }
+            let served = second.reduce(0) { $0 + $1.served }
+            let slow = second.reduce(0) { $0 + $1.slow + $1.unserved }
+            guard due > 0, served * 100 >= due * 95, Double(slow) <= late * Double(due) else { continue }
             return (begin: self[position].end - self[position].seconds, end: self[position + 9].end)
         }
         return nil

@@ -12,6 +12,8 @@ package struct LoadInterval: Codable, Hashable, Sendable {
     package var sent: UInt64 = 0
     package var accepted: UInt64 = 0
     package var rejected: UInt64 = 0
+    /// Those of the rejected payments that were not served: see `Availability.Cause.bankBlamed`.
+    package var blamed: UInt64 = 0
     package var refused: UInt64 = 0
     package var unknown: UInt64 = 0
     package var late: UInt64 = 0
@@ -31,6 +33,9 @@ package struct LoadInterval: Codable, Hashable, Sendable {
 
     package init() {}
 
+    package var served: UInt64 { accepted + rejected - blamed }
+    package var unserved: UInt64 { blamed + refused + unknown + notSent }
+
     /// Joins intervals that follow one another into one. Its p50 is the median of their p50 values, and its p99 is the
     /// highest of their p99 values.
     package init(joining parts: [LoadInterval], number: Int) {
@@ -42,6 +47,7 @@ package struct LoadInterval: Codable, Hashable, Sendable {
             sent += part.sent
             accepted += part.accepted
             rejected += part.rejected
+            blamed += part.blamed
             refused += part.refused
             unknown += part.unknown
             late += part.late
@@ -74,9 +80,10 @@ package struct LoadInterval: Codable, Hashable, Sendable {
         ]
         let figures = Table.row(Self.columns, cells)
         // Banks reject some payments all the time.
-        let manyRejected = rejected > accepted / 10 ? rejected : 0
+        let manyRejected = rejected - blamed > accepted / 10 ? rejected - blamed : 0
         let counts = [
-            (manyRejected, "rejected"), (refused, "refused"), (unknown, "unknown"), (notSent, "not sent"),
+            (manyRejected, "rejected"), (blamed, "blamed on banks"), (refused, "refused"), (unknown, "unknown"),
+            (notSent, "not sent"),
         ]
         var parts = counts.filter { $0.0 > 0 }.map { "\($0.0) \($0.1)" }
         if !reason.isEmpty { parts.append(reason) }

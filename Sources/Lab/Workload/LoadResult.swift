@@ -27,7 +27,15 @@ package struct LoadResult: Codable, Hashable, Sendable {
     package var maxMs = 0.0
     /// By `LoadConfiguration.section`; `nil` = the load had no sections.
     package var sectionP99Ms: [String: Double]?
-    package var longestGapMs = 0.0
+    package var availability = Availability()
+    /// The p99 that limits apply to. Unlike `p99Ms`, it covers the payments without an outcome, and neither those that
+    /// blame a bank nor those of a bank that a fault has touched.
+    package var p99WaitMs = 0.0
+    /// The same two, of the payments whose shard had its quorum all the time, as far as `Excuses` has said.
+    package var availabilityWithQuorum = Availability()
+    package var p99WithQuorumMs = 0.0
+    /// At a low rate, this is only the latency of a slow payment.
+    package var longestOutageMs = 0.0
     /// The generator's own thread was the bottleneck, not the cluster.
     package var generatorLimited = false
     package var cpuMicrosPerTransaction = 0.0
@@ -55,9 +63,10 @@ package struct LoadResult: Codable, Hashable, Sendable {
 
     private enum CodingKeys: CodingKey {
         case offeredRate, sent, withAuthorisation, notSent, late, accepted, acceptedPerSecond, rejected, refused
-        case unknown, p50Ms, p90Ms, p99Ms, p999Ms, p9999Ms, maxMs, longestGapMs, generatorLimited
+        case unknown, p50Ms, p90Ms, p99Ms, p999Ms, p9999Ms, maxMs, longestOutageMs, generatorLimited
         case cpuMicrosPerTransaction, payers, seconds, decidedInTime, acceptedInTime
         case generatorBusy, interrupted, apart, errors, refusal, sectionP99Ms
+        case availability, p99WaitMs, availabilityWithQuorum, p99WithQuorumMs
     }
 
     /// The payments with the same outcome.
@@ -73,6 +82,10 @@ package struct LoadResult: Codable, Hashable, Sendable {
     package init() {}
 
     package var decidedPerSecond: Double { Double(decidedInTime) / max(seconds, 1e-3) }
+    /// The same without the decisions that blame a bank. They are quick, and would make an overloaded cluster look good.
+    package var servedPerSecond: Double {
+        Double(decidedInTime - min(decidedInTime, availability.unserved[.bankBlamed] ?? 0)) / max(seconds, 1e-3)
+    }
     package var rejectedCount: UInt64 { rejected.values.reduce(0, +) }
     package var refusedCount: UInt64 { refused.values.reduce(0, +) }
 
@@ -81,7 +94,7 @@ package struct LoadResult: Codable, Hashable, Sendable {
         var rows = [
             ["offered load, TPS", "\(UInt64(offeredRate.rounded()))"],
             ["throughput, TPS", "\(UInt64(acceptedPerSecond.rounded()))"],
-            ["sent", "\(sent)"],
+            ["availability", availability.percent], ["sent", "\(sent)"],
         ]
         if withAuthorisation > 0 { rows.append(["with authorisation", "\(withAuthorisation)"]) }
         rows += [
@@ -93,7 +106,7 @@ package struct LoadResult: Codable, Hashable, Sendable {
         if let payers { rows += payers.rows }
         let milliseconds = [
             ("latency p50", p50Ms), ("latency p90", p90Ms), ("latency p99", p99Ms), ("latency p99.9", p999Ms),
-            ("latency p99.99", p9999Ms), ("latency max", maxMs), ("longest stall", longestGapMs),
+            ("latency p99.99", p9999Ms), ("latency max", maxMs), ("longest outage", longestOutageMs),
         ]
         // A load without decisions has no latency and no cost of a payment.
         let figure = { (value: Double) in value > 0 ? "\(value.rounded(places: 2))" : "-" }
@@ -103,16 +116,10 @@ package struct LoadResult: Codable, Hashable, Sendable {
         return Table(["load", ""], rows: rows).text
     }
 
-    /// The shares of the payments that the cluster has not decided, and why. `nil` if it has decided all of them.
-    package var undecided: String? {
-        let share = { (count: UInt64) in "\(Fixed(Double(count) * 100 / Double(max(sent, 1)), 1))%" }
-        var parts: [String] = []
-        if !refused.isEmpty {
-            let codes = RefusalCode.allCases.filter { refused[$0.name] != nil }
-            let reasons = Set(codes.map(\.reason)).sorted().joined(separator: ", ")
-            parts.append("\(share(refusedCount)) refused (\(reasons))")
-        }
-        if unknown > 0 { parts.append("\(share(unknown)) with unknown outcome") }
-        return parts.isEmpty ? nil : "not decided: \(parts.joined(separator: ", "))"
+    /// How many payments were not served, and why. `nil` if all were.
+    package var unserved: String? {
+        let codes = RefusalCode.allCases.filter { refused[$0.name] != nil }
+        let reasons = codes.isEmpty ? "" : " (refusals: \(Set(codes.map(\.reason)).sorted().joined(separator: ", ")))"
+        return availability.causes.map { "not served: \($0)\(reasons)" }
     }
 }

@@ -15,6 +15,7 @@ struct LoadStatistics {
         /// `accepted` to `conflicts` count only payments whose intended time is in the measured time.
         fileprivate var accepted: UInt64 = 0
         fileprivate var declined: UInt64 = 0
+        fileprivate var blamed: UInt64 = 0
         fileprivate var refused: UInt64 = 0
         fileprivate var unknown: UInt64 = 0
         fileprivate var conflicts: UInt64 = 0
@@ -39,13 +40,9 @@ struct LoadStatistics {
     private var current = LoadStatistics.histogram()
     private var sections: [String: Histogram<UInt64>] = [:]
     private var apart: DebtorStatistics
-    private var longestGap: UInt64 = 0
-    /// For each shard, the number of payments without a reply, and since when the shard owes a decision. A refusal
-    /// decides nothing, so the shard still owes one after it. `nil` if the shard has decided everything that it got. It
-    /// owes nothing for a payment that waits for its bank.
-    private var inFlight: [Int]
-    private var waitingSince: [MonotonicTime?]
-
+    var service: ServiceMeter
+    /// The payments that each shard has accepted since the warm-up, by its number.
+    private(set) var acceptedByShard: [UInt64]
     private var intervalStart = MonotonicTime(0)
     private var number = 0
     private var busyBefore: UInt64 = 0
@@ -64,16 +61,24 @@ struct LoadStatistics {
             lowestDiscernibleValue: 1, highestTrackableValue: longestLatency, numberOfSignificantValueDigits: .three)
     }
 
+    /// The latency between two moments in nanoseconds, as the histograms take it.
+    @inline(__always)
+    static func microseconds(from begin: UInt64, to end: UInt64) -> UInt64 {
+        min((end - min(begin, end)) / 1_000, longestLatency)
+    }
+
     /// - Parameter debtor: its payments have statistics of their own.
     init(shards: Int, apart debtor: ParticipantID?) {
         apart = DebtorStatistics(of: debtor ?? ParticipantID.none)
-        inFlight = [Int](repeating: 0, count: shards)
-        waitingSince = [MonotonicTime?](repeating: nil, count: shards)
+        service = ServiceMeter(shards: shards)
+        acceptedByShard = Array(repeating: 0, count: shards)
     }
 
     /// Begins a new measurement, and forgets everything before it.
     mutating func begin(now: MonotonicTime, elapsed: UInt64, processes: [Int32]) {
-        (counts, before, longestGap, mostBusy) = (Counts(), Counts(), 0, 0)
+        (counts, before, mostBusy) = (Counts(), Counts(), 0)
+        service.begin(at: elapsed)
+        acceptedByShard = acceptedByShard.map { _ in 0 }
         outcomes = [UInt64](repeating: 0, count: 256)
         refusals = outcomes
         unanswered = []
@@ -92,6 +97,7 @@ struct LoadStatistics {
     /// Ends the measured time, because the load sends no new payments.
     mutating func planEnded(_ elapsed: UInt64, processes: [Int32]) {
         to = elapsed
+        service.outages.measured = from..<max(from, elapsed)
         inTime = counts
         ownCPU = suanpan_process_cpu_nanoseconds() - ownCPU
         processCPU = zip(processes, processCPU).map { process, before in
@@ -101,42 +107,32 @@ struct LoadStatistics {
         }
     }
 
+    /// Counts the end of a payment. `elapsed` is in nanoseconds from the start.
     @inline(__always)
-    mutating func sent(shard: Int, _ now: MonotonicTime) {
-        if waitingSince[shard] == nil { waitingSince[shard] = now }
-        inFlight[shard] += 1
-    }
-
-    /// The client waits no longer for the reply to a payment. If the shard has decided something, a gap ends.
-    @inline(__always)
-    mutating func answered(_ result: RecordResult, shard: Int, _ now: MonotonicTime) {
-        inFlight[shard] -= 1
-        switch result {
-        case .decided, .conflict:
-            if let since = waitingSince[shard] { longestGap = max(longestGap, (now - since).nanoseconds) }
-            waitingSince[shard] = inFlight[shard] > 0 ? now : nil
-        case .refused, .unknown, .expired: break
-        }
-    }
-
-    /// Counts the end of a payment. `intended` and `elapsed` are in nanoseconds from the start.
-    @inline(__always)
-    mutating func ended(_ id: TransactionID, _ result: RecordResult, intended: UInt64, elapsed: UInt64) {
+    mutating func ended(
+        _ id: TransactionID, _ payment: OpenPayment, _ result: RecordResult, shard: Int, elapsed: UInt64
+    ) {
+        let cause = Availability.Cause(result, isBankTouched: payment.isBankTouched)
+        service.ended(payment, in: shard, cause, at: elapsed)
         // Payments of the warm-up do not count. Their results only show that the shard works.
-        let isMeasured = intended >= from
+        let isMeasured = payment.intended >= from
         switch result {
         case .decided(let decision):
             counts.allDecided += 1
             let isAccepted = decision.outcomeCode == Outcome.accepted.rawValue
-            if isAccepted { counts.allAccepted += 1 }
+            if isAccepted {
+                counts.allAccepted += 1
+                acceptedByShard[shard] += 1
+            }
             guard isMeasured else { return }
-            let latency = min((elapsed > intended ? elapsed - intended : 0) / 1_000, Self.longestLatency)
+            let latency = Self.microseconds(from: payment.intended, to: elapsed)
             if id.debtor == apart.debtor, let outcome = decision.outcome {
                 return apart.ended(outcome, microseconds: latency)
             }
             current.record(latency)
             outcomes[Int(decision.outcomeCode)] += 1
             if isAccepted { counts.accepted += 1 } else { counts.declined += 1 }
+            if cause != nil { counts.blamed += 1 }
         case .conflict:
             guard isMeasured else { return }
             counts.conflicts += 1
@@ -177,6 +173,7 @@ struct LoadStatistics {
         interval.sent = counts.sent - before.sent
         interval.accepted = counts.allAccepted - before.allAccepted
         interval.rejected = counts.declined - before.declined
+        interval.blamed = counts.blamed - before.blamed
         interval.refused = counts.refused - before.refused
         interval.unknown = counts.unknown - before.unknown
         interval.late = counts.late - before.late
@@ -201,7 +198,7 @@ struct LoadStatistics {
     /// The result of the whole load. The current interval must have been ended before.
     ///
     /// - Parameter open: the number of payments without an outcome. There are some only if somebody has ended the wait.
-    func result(now: MonotonicTime, open: Int) -> LoadResult {
+    func result(open: Int) -> LoadResult {
         guard let to else { preconditionFailure("a plan ends before its result") }
         var result = LoadResult()
         result.seconds = max(Double(to - min(from, to)) / 1e9, 1e-3)
@@ -222,9 +219,7 @@ struct LoadStatistics {
         result.p9999Ms = Self.milliseconds(total, 99.99)
         result.maxMs = total.totalCount == 0 ? 0 : Double(total.max) / 1_000
         if !sections.isEmpty { result.sectionP99Ms = sections.mapValues { Self.milliseconds($0, 99) } }
-        // If a shard has decided nothing more, its gap lasts until now.
-        let gaps = waitingSince.compactMap { $0 }.map { (now - $0).nanoseconds }
-        result.longestGapMs = Double(max(longestGap, gaps.max() ?? 0)) / 1e6
+        service.write(to: &result, open: open)
         result.generatorBusy = mostBusy
         result.generatorLimited = mostBusy > LoadConfiguration.busyLimit
         let cpu = Double(processCPU.reduce(ownCPU, +))

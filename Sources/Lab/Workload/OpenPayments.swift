@@ -1,5 +1,13 @@
 import SuanpanClearingModel
 
+/// What a load knows about a payment until it ends.
+package struct OpenPayment: Hashable, Sendable {
+    /// When the payment was due, in nanoseconds from the start of the load.
+    package var intended: UInt64
+    /// Whether a fault has touched the bank that authorises it.
+    package var isBankTouched = false
+}
+
 /// The payments of a load that have no outcome yet. A load whose payments need authorisation needs this list.
 ///
 /// The reply to such a payment says only `reserved`. The outcome comes later, as a notification. But a line
@@ -15,7 +23,9 @@ package struct OpenPayments: Sendable {
         var intended: UInt64 = 0
         var sent: UInt64 = 0
         /// How many times the payment was sent and has not ended; 0 = the slot is free.
-        var count = 0
+        var count: UInt16 = 0
+        var isBankTouched = false
+        var authoriser = ParticipantID.none
     }
 
     /// The number of slots is a power of two.
@@ -32,16 +42,37 @@ package struct OpenPayments: Sendable {
     /// - Parameters:
     ///   - intended: when the payment was due, in nanoseconds from the start of the load.
     ///   - sent: when it was sent, in the same unit.
+    ///   - authoriser: the bank that must authorise it, if any.
+    /// - Returns: whether its bank counts as touched. A repetition is like the payment that is open already.
+    @discardableResult
     @inline(__always)
-    package mutating func add(_ id: TransactionID, intended: UInt64, sent: UInt64) {
+    package mutating func add(
+        _ id: TransactionID, intended: UInt64, sent: UInt64, authoriser: ParticipantID? = nil,
+        isBankTouched: Bool = false
+    ) -> Bool {
         let sequence = id.sequence
         var range = sequence..<sequence + 1
         if !sequences.isEmpty { range = min(sequences.lowerBound, sequence)..<max(sequences.upperBound, sequence + 1) }
         if range.count > ring.count { grow(to: range.count) }
         sequences = range
         let slot = index(of: sequence)
-        if ring[slot].count == 0 { ring[slot] = Slot(id: id, intended: intended, sent: sent) }
+        if ring[slot].count == 0 {
+            ring[slot] = Slot(
+                id: id, intended: intended, sent: sent, isBankTouched: isBankTouched, authoriser: authoriser ?? .none)
+        }
         ring[slot].count += 1
+        return ring[slot].isBankTouched
+    }
+
+    /// Marks the open payments whose banks a fault has touched now, and returns them.
+    mutating func markTouched(by excuses: Excuses.State) -> [TransactionID] {
+        var marked: [TransactionID] = []
+        for slot in sequences.map(index) where ring[slot].authoriser != .none && !ring[slot].isBankTouched {
+            guard excuses.touches(ring[slot].authoriser) else { continue }
+            ring[slot].isBankTouched = true
+            marked += repeatElement(ring[slot].id, count: Int(ring[slot].count))
+        }
+        return marked
     }
 
     private mutating func grow(to count: Int) {
@@ -52,27 +83,26 @@ package struct OpenPayments: Sendable {
         ring = larger
     }
 
-    /// Ends a payment. Returns when it was due, or `nil` if it was not open.
+    /// Ends a payment. Returns `nil` if it was not open.
     @inline(__always)
-    package mutating func end(_ id: TransactionID) -> UInt64? {
+    package mutating func end(_ id: TransactionID) -> OpenPayment? {
         let slot = index(of: id.sequence)
         guard ring[slot].count > 0, ring[slot].id == id else { return nil }
         ring[slot].count -= 1
-        let intended = ring[slot].intended
         while !sequences.isEmpty, ring[index(of: sequences.lowerBound)].count == 0 {
             sequences = sequences.lowerBound + 1..<sequences.upperBound
         }
-        return intended
+        return OpenPayment(intended: ring[slot].intended, isBankTouched: ring[slot].isBankTouched)
     }
 
     /// When the oldest open payment was sent; `nil` = none is open.
     package var oldestSent: UInt64? { sequences.isEmpty ? nil : ring[index(of: sequences.lowerBound)].sent }
 
     /// Ends the oldest payment if it was sent before this time. Returns `nil` if it was sent later, or if none is open.
-    package mutating func endOldest(sentBefore time: UInt64) -> (id: TransactionID, intended: UInt64)? {
+    package mutating func endOldest(sentBefore time: UInt64) -> (id: TransactionID, payment: OpenPayment)? {
         guard !sequences.isEmpty else { return nil }
         let oldest = ring[index(of: sequences.lowerBound)]
-        guard oldest.sent < time, let intended = end(oldest.id) else { return nil }
-        return (oldest.id, intended)
+        guard oldest.sent < time, let payment = end(oldest.id) else { return nil }
+        return (oldest.id, payment)
     }
 }

@@ -46,6 +46,8 @@ extension ClearingNode {
             status.shards[index].windows = engine.windowStatus(of: shard)
             status.shards[index].failoverMs = engine.failoverTime(of: shard)?.milliseconds
             status.shards[index].runningHash = engine.runningHash(of: shard).map { String($0, radix: 16) }
+            if !engine.isInSync(shard) { status.shards[index].isCatchingUp = true }
+            if engine.isStalled(shard) { status.shards[index].isStalled = true }
             let missing = engine.missingRunRecords(of: shard)
             if missing > 0 { status.shards[index].missingRunRecords = missing }
             let blockers = engine.blockers(of: shard)

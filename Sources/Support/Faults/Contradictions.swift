@@ -106,7 +106,7 @@ extension Target {
         case .node(let node): [node]
         case .list(let nodes): nodes
         case .site(let name): scenario.cluster?.nodes(at: name, adding: scenario.addedCities)
-        case .all, .leader, .busiest: nil
+        case .all, .leader, .follower, .busiest, .random: nil
         }
     }
 }

@@ -109,8 +109,7 @@ package enum Fault: Codable, Hashable, Sendable {
         /// Whether a scenario needs `gateways` for it.
         package var needsGateways: Bool { self == .gateway || self == .day }
 
-        /// Whether the leaders that it hits are gone at once. Otherwise some go on, and a shard may stop at any time
-        /// while the fault lasts.
+        /// Whether the leaders on its nodes are gone at once.
         package var stopsLeaders: Bool { part == .process && self != .restart }
     }
 

@@ -13,20 +13,45 @@ extension Scenario {
         case all
     }
 
-    /// Draws a schedule. The same arguments always give the same schedule.
+    /// What a draw needs to know about a cluster.
+    package struct Layout: Sendable {
+        fileprivate var nodes: [(id: NodeID, city: String)]
+        fileprivate var kinds: Set<Fault.Kind>
+
+        /// - Parameter kinds: the faults that are possible in the cluster.
+        package init(nodes: [(id: NodeID, city: String)], kinds: Set<Fault.Kind>) {
+            self.nodes = nodes
+            self.kinds = kinds
+        }
+
+        fileprivate func nodes(in city: String?) -> [NodeID] { nodes.filter { $0.city == city }.map(\.id) }
+    }
+
+    /// Draws a schedule for a new cluster. The same arguments always give the same schedule.
     ///
-    /// - Parameters:
-    ///   - seconds: about when the last fault ends, counted from the beginning of the load.
-    ///   - cluster: the scenario makes this cluster. For a cluster that exists, set `cluster` to `nil` afterwards.
+    /// - Parameter seconds: about when the last fault ends, counted from the beginning of the load.
     package static func drawn(seed: UInt64, profile: Profile, seconds: Double, rate: Int?, cluster: Cluster) -> Scenario
+    {
+        let layout = Layout(
+            nodes: zip(1..., cluster.places).map { (NodeID($0), $1.city) },
+            kinds: Set(Fault.Kind.allCases).subtracting(cluster.replicas == 1 ? [.wipe] : []))
+        var scenario = drawn(seed: seed, profile: profile, seconds: seconds, rate: rate, on: layout)
+        (scenario.cluster, scenario.subscribers) = (cluster, mainPath.subscribers)
+        // A run compares the books of its last 100 windows.
+        scenario.windows = max(2, Int(seconds) / 30)
+        return scenario
+    }
+
+    /// The same for a cluster that exists. The scenario has no steps if no fault of the profile is possible there.
+    package static func drawn(seed: UInt64, profile: Profile, seconds: Double, rate: Int?, on layout: Layout)
+        -> Scenario
     {
         var scenario = mainPath
         scenario.name = "seed-\(seed)-\(profile.rawValue)"
         scenario.about = "Drawn from seed \(seed) with the profile \(profile.rawValue)."
-        (scenario.seed, scenario.cluster, scenario.load.rate) = (seed, cluster, rate ?? scenario.load.rate)
-        // A run compares the books of its last 100 windows.
-        scenario.windows = max(2, Int(seconds) / 30)
-        var draw = FaultDraw(seed: seed, profile: profile, cluster: cluster)
+        (scenario.seed, scenario.load.rate) = (seed, rate ?? scenario.load.rate)
+        (scenario.subscribers, scenario.windows) = (nil, nil)
+        var draw = FaultDraw(seed: seed, profile: profile, layout: layout)
         scenario.steps = draw.steps(from: scenario.load.steady, to: seconds)
         return scenario
     }
@@ -38,8 +63,7 @@ extension Scenario {
 ///     baseline ──── partition of node 3 ────── caught up, wait ──── pause of node 1 ──── …
 ///                      └─ kill of node 3 ─┘
 ///
-/// With the profile `all`, each fault has a victim of its own, which may be any nodes. The run renames the nodes
-/// of a round so that it meets the leaders (`Scenario.aim`).
+/// With the profile `all`, each fault has a victim of its own, which may be any nodes.
 private struct FaultDraw {
     /// How long faults last, in milliseconds. After an election timeout of 150 to 600 ms other nodes elect a leader. So
     /// some faults end before that, some meanwhile, and some later.
@@ -58,14 +82,14 @@ private struct FaultDraw {
 
     private var kinds: [Fault.Kind]
     private let profile: Scenario.Profile
-    private let cluster: Scenario.Cluster
+    private let layout: Scenario.Layout
     private let nodes: [NodeID]
     private var random: SeededRandom
 
-    init(seed: UInt64, profile: Scenario.Profile, cluster: Scenario.Cluster) {
+    init(seed: UInt64, profile: Scenario.Profile, layout: Scenario.Layout) {
         self.profile = profile
-        self.cluster = cluster
-        nodes = (1...cluster.nodes).map { NodeID(UInt32($0)) }
+        self.layout = layout
+        nodes = layout.nodes.map(\.id)
         random = SeededRandom(seed: seed)
         kinds =
             switch profile {
@@ -73,13 +97,15 @@ private struct FaultDraw {
             case .site: [.kill, .pause, .powerOff, .partition, .slow, .reset]
             case .disk: [.disk, .wipe]
             }
+        kinds = kinds.filter(layout.kinds.contains)
         // Enough replicas of all payments must be left if a victim loses its disks.
-        if profile == .all || cluster.replicas == 1 { kinds.removeAll { $0 == .wipe } }
+        if profile == .all { kinds.removeAll { $0 == .wipe } }
         // A single node has no links.
         if nodes.count == 1 { kinds.removeAll { $0.part == .links } }
     }
 
     mutating func steps(from steady: Double, to end: Double) -> [Scenario.Step] {
+        guard !kinds.isEmpty else { return [] }
         var steps: [Scenario.Step] = []
         var begin = Int((steady * 1_000).rounded(.up)) + number(in: 0...1_000)
         let lastBegin = Int(end * 1_000) - Self.longestRound
@@ -151,8 +177,8 @@ extension FaultDraw {
             let node = pick(nodes)
             return Victim(target: .node(node), nodes: [node])
         case .site:
-            let city = pick(cluster.places).city
-            return Victim(target: .site(city), nodes: cluster.nodes(at: city))
+            let city = pick(layout.nodes).city
+            return Victim(target: .site(city), nodes: layout.nodes(in: city))
         case .all:
             var some: [NodeID] = []
             for node in nodes where number(in: 0...1) == 0 { some.append(node) }
@@ -192,7 +218,7 @@ extension FaultDraw {
         if others.isEmpty { return nodes.count > 3 ? .ring : .around(.node(pick(nodes))) }
         let (target, rest) = (victim.target, Self.target(others))
         // The nodes of one city share no shard.
-        let home = cluster.nodes(at: cluster.places[Int(victim.nodes[0].rawValue) - 1].city)
+        let home = layout.nodes(in: layout.nodes.first { $0.id == victim.nodes[0] }?.city)
         let distant = others.filter { !home.contains($0) }
         let peer = pick(distant.isEmpty ? others : distant)
         var choices: [Fault.Links] = [.around(target), .between(target, .node(peer), isOneWay: false)]

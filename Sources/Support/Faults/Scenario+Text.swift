@@ -15,12 +15,14 @@ extension Scenario {
         }
         let readers = subscribers.map { Node(line: [.init($0.areReading ? "bureaus" : "unread", $0.count)]) }
         let served = gateways.map { Node(line: [.init("count", $0.count), .init("rate", $0.rate)]) }
-        let expected = Fault.Kind.allCases.map { kind in
+        let ofKinds = Fault.Kind.allCases.map { kind in
             let times = limits[kind].map {
                 Node(line: [.init("outage", $0.outage?.timeText), .init("recovery", $0.recovery?.timeText)])
             }
             return Node.Field(kind.rawValue, times)
         }
+        let expected: [Node.Field] =
+            [.init("availability", leastAvailability.map { "\($0)%" }), .init("p99", longestP99?.timeText)] + ofKinds
         // A run may have left out some steps. The others keep their numbers.
         let faults = (0..<(steps.last?.number ?? 0)).map { position in
             steps.first { $0.number == position + 1 }?.node ?? Node(StepReader.leftOut)
@@ -31,7 +33,8 @@ extension Scenario {
             .init("banks", banks?.rawValue), .init("subscribers", readers ?? Node("none")),
             .init("windows", windows.map { "\($0)s" } ?? "never"), .init("gateways", served),
             .init("faults", Node(faults)),
-            .init("expect", limits.isEmpty ? nil : Node(line: expected)), .init("mayStop", mayStop ? true : nil),
+            .init("expect", expected.allSatisfy { $0.value == nil } ? nil : Node(line: expected)),
+            .init("mayStop", mayStop ? true : nil),
         ]
         let file = try? Yams.serialize(node: Node(fields, style: .block), width: -1, allowUnicode: true)
         guard let file else { preconditionFailure("texts, lists and blocks are always YAML") }
@@ -40,12 +43,15 @@ extension Scenario {
 }
 
 extension Scenario.Load {
+    /// `5000`, `60%` or `max`.
+    package var rateText: String { percent.map { "\($0)%" } ?? rate?.description ?? "max" }
+
     fileprivate var node: Node {
         func changed<Value: Equatable>(_ key: KeyPath<Self, Value>) -> Value? {
             self[keyPath: key] == Self()[keyPath: key] ? nil : self[keyPath: key]
         }
         return Node(line: [
-            .init("rate", rate?.description ?? "max"), .init("from", from), .init("mix", mix),
+            .init("rate", rateText), .init("overload", changed(\.isOverload)), .init("from", from), .init("mix", mix),
             .init("warmUp", changed(\.warmUp)?.timeText), .init("steady", steady.timeText),
             .init("for", seconds?.timeText), .init("payments", payments), .init("credits", changed(\.credits)),
             .init("authorise", changed(\.authorise)), .init("batch", changed(\.batch)),

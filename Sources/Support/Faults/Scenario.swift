@@ -24,6 +24,10 @@ package struct Scenario: Codable, Hashable, Sendable {
     package struct Load: Codable, Hashable, Sendable {
         /// Payments per second. `nil` = as many as the cluster takes.
         package var rate: Int? = 20_000
+        /// The rate in percent of the capacity, until a trial has measured the capacity and set `rate`.
+        package var percent: Int?
+        /// Whether the rate is meant to be more than the cluster carries. Then only `expect` judges the service.
+        package var isOverload = false
         /// Another rate for the warm-up and the baseline, so that the load takes a step.
         package var from: Int?
         /// `transfers` (no authorisation) or `clearing` (most payments need it).
@@ -133,9 +137,12 @@ package struct Scenario: Codable, Hashable, Sendable {
     package var gateways: Gateways?
     package var steps: [Step] = []
     package var limits: [Fault.Kind: Limit] = [:]
+    /// The least availability of the whole run, in percent, and its longest p99. `nil` = the usual limit.
+    package var leastAvailability: Double?
+    package var longestP99: Double?
     /// True if faults may take away the quorum of some shard for good. Then the shard may stop, but never be wrong.
     package var mayStop = false
-    /// The seed from which the faults were drawn. A run aims such faults, and an idle one does not count against it.
+    /// The seed from which the faults were drawn. Such a fault may leave no evidence.
     package var seed: UInt64?
 
     package init(name: String, about: String = "") {

@@ -47,7 +47,7 @@ package enum ScenarioFile {
         }
         scenario.seed = try top["seed"]?.number("seed", in: 0...UInt64.max)
         if let value = top["gateways"] { scenario.gateways = try gateways(value) }
-        if let value = top["expect"] { scenario.limits = try limits(value) }
+        if let value = top["expect"] { try readExpectations(value, into: &scenario) }
         if let value = top["mayStop"] { scenario.mayStop = try value.flag("mayStop") }
         if let faults = top["faults"] {
             scenario.steps = try StepReader.read(faults, of: scenario)
@@ -118,7 +118,7 @@ package enum ScenarioFile {
     private static func load(_ value: YAMLValue, _ defaults: Scenario.Load) throws(ConfigurationError) -> Scenario.Load
     {
         let keys = [
-            "rate", "from", "mix", "credits", "authorise", "warmUp", "steady", "for", "payments", "batch",
+            "rate", "overload", "from", "mix", "credits", "authorise", "warmUp", "steady", "for", "payments", "batch",
             "connections", "inFlight", "perConnection", "perShard", "seed", "stored",
         ]
         let block = try value.block("'load'", keys: keys)
@@ -126,8 +126,16 @@ package enum ScenarioFile {
             try block[key]?.number(key, in: 1...most)
         }
         var load = defaults
-        let isMaximum = try block["rate"]?.text("rate") == "max"
-        load.rate = isMaximum ? nil : try count("rate", upTo: 100_000_000) ?? load.rate
+        if let rate = block["rate"], case let text = try rate.text("rate"), text.hasSuffix("%") {
+            guard let percent = Int(text.dropLast()), (1...1_000).contains(percent) else {
+                throw rate.error("rate is '\(text)'", "give a whole percentage of the capacity, from 1% to 1000%")
+            }
+            load.percent = percent
+        } else {
+            let isMaximum = try block["rate"]?.text("rate") == "max"
+            load.rate = isMaximum ? nil : try count("rate", upTo: 100_000_000) ?? load.rate
+        }
+        load.isOverload = try block["overload"]?.flag("overload") ?? false
         load.from = try count("from", upTo: 100_000_000)
         load.mix = try block["mix"]?.choice("mix", of: ["transfers", "clearing"]) ?? load.mix
         load.credits = try block["credits"]?.choice("credits", of: ["mix", "inside", "across"]) ?? load.credits
@@ -164,16 +172,22 @@ package enum ScenarioFile {
         return gateways
     }
 
-    private static func limits(_ value: YAMLValue) throws(ConfigurationError) -> [Fault.Kind: Scenario.Limit] {
-        let block = try value.block("'expect'", keys: Fault.Kind.allCases.map(\.rawValue))
-        var limits: [Fault.Kind: Scenario.Limit] = [:]
+    private static func readExpectations(_ value: YAMLValue, into scenario: inout Scenario) throws(ConfigurationError) {
+        let block = try value.block("'expect'", keys: ["availability", "p99"] + Fault.Kind.allCases.map(\.rawValue))
+        if let value = block["availability"] {
+            let text = try value.text("availability")
+            guard text.hasSuffix("%"), let percent = Double(text.dropLast()), (0...100).contains(percent) else {
+                throw value.error("availability is '\(text)'", "give a percentage up to 100%, as in 99.9%")
+            }
+            scenario.leastAvailability = percent
+        }
+        scenario.longestP99 = try block["p99"]?.seconds("p99")
         for kind in Fault.Kind.allCases {
             guard let value = block[kind.rawValue] else { continue }
             let fields = try value.block("'\(kind.rawValue)'", keys: ["outage", "recovery"])
-            limits[kind] = Scenario.Limit(
+            scenario.limits[kind] = Scenario.Limit(
                 outage: try fields["outage"]?.seconds("outage"), recovery: try fields["recovery"]?.seconds("recovery"))
         }
-        return limits
     }
 }
 

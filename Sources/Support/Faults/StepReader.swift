@@ -4,13 +4,15 @@ import SuanpanText
 /// Reads the steps of a scenario, such as `{at: 5s, kill: 3, for: 2s}`, and checks that they fit together.
 struct StepReader {
     /// What a step has besides its fault.
-    private static let times = ["at", "after", "wait", "for"]
+    private static let times = ["at", "after", "wait", "for", "every", "times"]
     /// Stands in the place of a step that a run has left out. So the other steps keep their numbers.
     static let leftOut = "left out"
 
     /// It has the steps that stand above.
     private var scenario: Scenario
 
+    /// For each entry above, the number of its last step. They differ after an entry that is repeated.
+    private var lastNumbers: [Int] = []
     private var steps: [Scenario.Step] { scenario.steps }
     private var faults: FaultFormat {
         FaultFormat(cluster: scenario.cluster, rate: scenario.load.rate ?? 0, added: scenario.addedCities)
@@ -18,9 +20,10 @@ struct StepReader {
 
     static func read(_ value: YAMLValue, of scenario: Scenario) throws(ConfigurationError) -> [Scenario.Step] {
         var reader = StepReader(scenario: scenario)
-        for (index, item) in try value.list("'faults'").enumerated() where (try? item.text("a step")) != leftOut {
-            let step = try reader.step(index + 1, item)
-            reader.scenario.steps.append(step)
+        for item in try value.list("'faults'") {
+            let number = (reader.lastNumbers.last ?? 0) + 1
+            if (try? item.text("a step")) != leftOut { try reader.addSteps(from: number, item) }
+            reader.lastNumbers.append(max(number, reader.steps.last?.number ?? 0))
         }
         return reader.finished
     }
@@ -37,7 +40,8 @@ struct StepReader {
         return whole.steps
     }
 
-    private func step(_ number: Int, _ item: YAMLValue) throws(ConfigurationError) -> Scenario.Step {
+    /// Reads an entry of the list, which is one step, or several with `every` and `times`.
+    private mutating func addSteps(from number: Int, _ item: YAMLValue) throws(ConfigurationError) {
         let kind = try Fault.Kind(of: item, besides: Self.times, example: "{at: 5s, kill: 3, for: 2s}")
         let block = try item.block("fault \(number)", keys: Self.times + [kind.rawValue])
         let value = try block.required(kind.rawValue)
@@ -55,9 +59,6 @@ struct StepReader {
         if case .gateway(let number) = fault, let count = scenario.gateways?.count, number > count {
             throw value.error("the scenario has no gateway \(number)", "its gateways are 1 to \(count)")
         }
-        if kind == .day, steps.contains(where: { $0.fault == .day }) {
-            throw value.error("the day changes twice", "leave one out: an operator can open only the next day")
-        }
         var step = Scenario.Step(number, begins, fault, seconds: try length(number, fault, value, block["for"]))
         if let wait = block["wait"] {
             guard case .after = begins else {
@@ -65,13 +66,43 @@ struct StepReader {
             }
             step.wait = try wait.seconds("wait")
         }
+        for repetition in try repetitions(of: step, block) { try add(repetition, value) }
+    }
+
+    private func repetitions(of step: Scenario.Step, _ block: YAMLBlock) throws(ConfigurationError) -> [Scenario.Step] {
+        guard let either = block["every"] ?? block["times"] else { return [step] }
+        guard let every = try block["every"]?.seconds("every"),
+            let times = try block["times"]?.number("times", in: 1...1_000)
+        else { throw either.error("'every' and 'times' go together", "write both, as in 'every: 3s, times: 10'") }
+        guard step.seconds < every else {
+            throw either.error(
+                "fault \(step.number) has not ended when it is repeated", "give it a 'for' that is shorter than 'every'"
+            )
+        }
+        return (0..<times).map { turn in
+            var repetition = step
+            repetition.number += turn
+            let later = { (time: Double) in (time + Double(turn) * every).rounded(places: 3) }
+            switch step.begins {
+            case .at(let time): repetition.begins = .at(later(time))
+            case .after: repetition.wait = later(step.wait)
+            }
+            return repetition
+        }
+    }
+
+    /// Adds a step, if it fits those above.
+    private mutating func add(_ step: Scenario.Step, _ value: YAMLValue) throws(ConfigurationError) {
+        if step.fault == .day, steps.contains(where: { $0.fault == .day }) {
+            throw value.error("the day changes twice", "leave one out: an operator can open only the next day")
+        }
         for other in steps where step.contradicts(other, in: scenario) {
             throw value.error(
-                "fault \(number) begins while fault \(other.number) still affects the same target",
+                "fault \(step.number) begins while fault \(other.number) still affects the same target",
                 "let one begin after the other has ended, or choose other nodes")
         }
         if let (problem, remedy) = scenario.obstacle(to: step) { throw value.error(problem, remedy) }
-        return step
+        scenario.steps.append(step)
     }
 
     private func beginning(_ number: Int, _ block: YAMLBlock) throws(ConfigurationError) -> Scenario.Step.Beginning {
@@ -88,8 +119,9 @@ struct StepReader {
             throw block.whole.error("fault \(number) needs one beginning", "write either 'at: 5s' or 'after: 1'")
         }
         let awaited = try after.number("after", in: 1...9_999)
-        guard let earlier = steps.first(where: { $0.number == awaited }) else {
-            let known = steps.map { "\($0.number)" }.joined(separator: ", ")
+        guard let earlier = steps.first(where: { $0.number == lastNumbers.dropFirst(awaited - 1).first }) else {
+            let entries = zip(1..., lastNumbers).filter { steps.map(\.number).contains($0.1) }
+            let known = entries.map { "\($0.0)" }.joined(separator: ", ")
             throw after.error(
                 "fault \(number) waits for fault \(awaited), which is not listed before it",
                 known.isEmpty ? "write 'at: 5s' instead" : "the faults above it are \(known)")
@@ -99,7 +131,7 @@ struct StepReader {
                 "fault \(number) can never begin, because fault \(awaited) has no end",
                 "give fault \(awaited) an end, as in 'for: 5s'")
         }
-        return .after(awaited)
+        return .after(earlier.number)
     }
 
     private func length(

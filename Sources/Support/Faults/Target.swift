@@ -12,10 +12,15 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
     case leader(ShardID)
     /// The node that leads the most shards.
     case busiest
+    /// A running node with a replica of this shard that does not lead it. Of several, the one that leads the fewest.
+    case follower(ShardID)
+    /// Any one of the running nodes.
+    case random
 
     /// For error messages.
     package static let forms =
-        "node numbers (3 or 3,4), all, site:NAME, site:NUMBER, leader:SHARD, leader:directory or leader:busiest"
+        "node numbers (3 or 3,4), all, random, site:NAME, site:NUMBER, follower:SHARD, leader:SHARD, "
+        + "leader:directory or leader:busiest"
 
     /// Reads one of the `forms`. Returns `nil` for any other text.
     package init?(_ text: String) {
@@ -24,17 +29,25 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
             self = .all
         } else if text == "leader:busiest" {
             self = .busiest
-        } else if text == "leader:directory" {
-            self = .leader(.directory)
+        } else if text == "random" {
+            self = .random
         } else if text.hasPrefix("site:"), text.count > 5 {
             self = .site(String(text.dropFirst(5)))
-        } else if text.hasPrefix("leader:"), let shard = UInt16(text.dropFirst(7)) {
-            self = .leader(ShardID(shard))
+        } else if let shard = Self.shard(in: text, after: "leader:") {
+            self = .leader(shard)
+        } else if let shard = Self.shard(in: text, after: "follower:") {
+            self = .follower(shard)
         } else if !numbers.contains(0) {
             self = numbers.count == 1 ? .node(NodeID(numbers[0])) : .list(numbers.map { NodeID($0) })
         } else {
             return nil
         }
+    }
+
+    private static func shard(in text: String, after prefix: String) -> ShardID? {
+        guard text.hasPrefix(prefix) else { return nil }
+        let name = text.dropFirst(prefix.count)
+        return name == "directory" ? .directory : UInt16(name).map { ShardID($0) }
     }
 
     /// The form that `init` reads.
@@ -44,7 +57,8 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
         case .list(let nodes): nodes.map(\.description).joined(separator: ",")
         case .all: "all"
         case .site(let name): "site:\(name)"
-        case .leader(.directory): "leader:directory"
+        case .random: "random"
+        case .follower(let shard): "follower:\(shard)"
         case .leader(let shard): "leader:\(shard)"
         case .busiest: "leader:busiest"
         }

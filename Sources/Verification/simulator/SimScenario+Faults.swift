@@ -86,6 +86,8 @@ extension SimScenario {
         switch target {
         case .busiest: return .busiest
         case .leader(let shard): if Int(shard.rawValue) <= cluster.shards { return .leader(shard) }
+        case .follower(let shard): if Int(shard.rawValue) <= cluster.shards { return .follower(shard) }
+        case .random: return .random
         case .all: nodes = all
         case .node(let node): nodes = [node]
         case .list(let list): nodes = list

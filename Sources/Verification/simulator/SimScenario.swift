@@ -27,7 +27,7 @@ struct SimScenario {
         cluster = scenario.cluster ?? Scenario.Cluster()
         try setCluster(isGiven: scenario.cluster != nil)
         setLoad(scenario)
-        if !scenario.limits.isEmpty {
+        if !scenario.limits.isEmpty || scenario.leastAvailability != nil || scenario.longestP99 != nil {
             differences.append("expect: not checked, because simulated times say nothing about real ones")
         }
         if cluster.latency != nil { differences.append("latency: left out, because each seed draws its own") }
@@ -80,8 +80,7 @@ struct SimScenario {
     private mutating func setLoad(_ scenario: Scenario) {
         world.rate = SimWorlds.usualRate
         world.banks = scenario.banks == nil ? 0 : 1
-        let rate = scenario.load.rate?.description ?? "the maximum"
-        differences.append("load: 200 TPS instead of \(rate), because every step is checked")
+        differences.append("load: 200 TPS instead of \(scenario.load.rateText), because every step is checked")
         if scenario.subscribers != nil || scenario.windows != nil {
             differences.append("subscribers, windows: the simulated world has its own")
         }

@@ -43,6 +43,16 @@ struct RefusedReadTests {
         #expect(level && scenario.cluster.hashesAgree)
     }
 
+    @Test("the replica has every entry on its disk, and is not in sync until it has applied them")
+    func notInSync() throws {
+        let (scenario, machine) = try restarted(refusing: .max)
+        scenario.cluster.run(milliseconds: 500)
+        #expect(
+            scenario.cluster.running.filter { $0.engine?.isInSync(ShardID(1)) != true }.map(\.node) == [machine.node])
+        machine.disk.fault = nil
+        scenario.cluster.expect(machine.engine?.isInSync(ShardID(1)) == true)
+    }
+
     @Test("for long: the replica leaves leading to others, and may lead again when it has caught up")
     func long() throws {
         let (scenario, machine) = try restarted(refusing: .max)

@@ -206,7 +206,7 @@ struct ForecastTests {
 
     @Test func rejectionsAreNoCapacity() {
         var trial = PlanSample.trial(.nothing, 600_000)
-        trial.unserved = 0.03
+        trial.unintended = 0.03
         // Three machines are enough for 140,000 TPS.
         let ask: (inout PlanRequirements) -> Void = { ($0.peak, $0.events, $0.average) = (138_000, 1, 100) }
         #expect(Self.summary({ _ in }, ask).sizes[2].machines.first == 3)

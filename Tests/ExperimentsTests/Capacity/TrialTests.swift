@@ -9,7 +9,7 @@ struct TrialTests {
         var trial = Trial(loss: .nothing, rate: 10_000, seconds: 20)
         trial.decidedPerSecond = 9_901
         trial.latencyMs = 20
-        trial.refused = 0.00005
+        trial.availability = Availability(served: 99_990, unserved: [.refused: 10])
         trial.inFlight = 600
         trial.growthPerSecond = 9
         trial.generatorBusy = 0.95
@@ -23,7 +23,7 @@ struct TrialTests {
     @Test func everyRuleCanFail() {
         let verdicts = [
             Self.verdict { $0.decidedPerSecond = 9_899 }, Self.verdict { $0.latencyMs = 20.1 },
-            Self.verdict { $0.unknown = 0.00006 }, Self.verdict { $0.inFlight = 601 },
+            Self.verdict { $0.availability.unserved[.unknown] = 1 }, Self.verdict { $0.inFlight = 601 },
             Self.verdict { $0.growthPerSecond = 11 },
         ]
         let reasons = verdicts.filter { $0.0 == .failed }.map(\.why)
@@ -60,10 +60,10 @@ struct TrialTests {
     @Test func aTrialFollowsFromItsRun() {
         var run = Self.run(seconds: 11) { $0 < 10 || $0 >= 100 }
         (run.load.seconds, run.load.sent, run.load.notSent, run.load.decidedInTime) = (10, 99_000, 1_000, 98_000)
-        (run.load.p99Ms, run.load.p999Ms, run.load.refused) = (9, 90, ["overloaded": 1_000])
+        (run.load.p99Ms, run.load.p999Ms, run.load.availability) = (9, 90, .init(served: 98, unserved: [.refused: 2]))
         let trial = Trial(run, loss: .node, ServiceLevelObjective(quantile: 0.999))
         #expect(trial.rate == 10_000 && trial.decidedPerSecond == 9_800 && trial.latencyMs == 90)
-        #expect(trial.refused == 0.02 && trial.inFlight == 50)
+        #expect(trial.availability.share == 0.98 && trial.inFlight == 50)
         #expect(trial.shareWithinSLO == 0.9, "the wait for the last replies does not count")
     }
 
@@ -75,17 +75,18 @@ struct TrialTests {
             return Trial(run, loss: .nothing, ServiceLevelObjective())
         }
         let (usual, full) = (trial([:]), trial(["insufficientFunds": 3_000]))
-        #expect(usual.verdict(ServiceLevelObjective()) == .valid && usual.unserved == 0)
-        #expect(full.verdict(ServiceLevelObjective()) == .valid && full.unserved == 0.03)
-        for reason in ["debtorTimeout", "debtorOffline"] {
-            #expect(trial([reason: 20]).text(ServiceLevelObjective()) == "failed: 0.02% refused or timed out")
-        }
+        #expect(usual.verdict(ServiceLevelObjective()) == .valid && usual.unintended == 0)
+        #expect(full.verdict(ServiceLevelObjective()) == .valid && full.unintended == 0.03)
+        var blaming = trial(["debtorTimeout": 20])
+        blaming.availability = Availability(served: 99_980, unserved: [.bankBlamed: 20])
+        #expect(blaming.text(ServiceLevelObjective()) == "failed: 0.02% not served" && blaming.unintended == 0)
     }
 
     @Test func aClusterWhoseBanksAreOfflineHasNotRecovered() {
         var run = Self.run(seconds: 30)
         for number in run.tenths.indices {
             (run.tenths[number].accepted, run.tenths[number].rejected) = number < 200 ? (700, 300) : (920, 80)
+            run.tenths[number].blamed = run.tenths[number].rejected - 80
         }
         let overload = OverloadTest(capacity: 10_000, ServiceLevelObjective()).result(run)
         #expect(overload == .init(rate: 13_000, recoveryTime: nil, recoveryRate: 8_000))
@@ -94,10 +95,10 @@ struct TrialTests {
     @Test func anOutageIsThatOfTheSlowestShard() {
         var run = Self.run(seconds: 8) { $0 < 5 || (50..<53).contains($0) }
         run.faults = [.init(number: 1, kind: .powerOff, text: "", mechanism: "", nodes: [1], begin: 5)]
-        run.faults[0].shards = [200, 300, nil].map { .init(shard: 1, hadPayments: $0 != nil, milliseconds: $0) }
+        run.outages = [(1, 2), (5, 5.2), (5, 5.3)].map { Outage(shard: 1, begin: $0, end: $1) }
         #expect(
             PlanRecord.Outage(run, loss: .node) == .init(loss: .node, rate: 10_000, seconds: 0.3, latePayments: 3_000))
-        run.faults[0].shards[2].hadPayments = true
+        run.outages[1].isOver = false
         #expect(PlanRecord.Outage(run, loss: .node).seconds == nil)
     }
 

@@ -10,8 +10,10 @@ struct ComparisonPageTests {
     }
 
     @Test func betterAndWorse() {
-        let quick = EvaluationSample.run([EvaluationSample.fault(outages: [50])])
-        var slow = EvaluationSample.run([EvaluationSample.fault(outages: [900])])
+        var quick = EvaluationSample.run([EvaluationSample.fault()])
+        quick.outages = EvaluationSample.outages([50])
+        var slow = EvaluationSample.run([EvaluationSample.fault()])
+        slow.outages = EvaluationSample.outages([900])
         slow.audit?.missing = 2
         slow.conditions["machine"] = "another"
         let html = page(quick, slow)

@@ -27,11 +27,11 @@ struct EvaluationRowTests {
         #expect(row { ($0.tenths[50].accepted, $0.tenths[50].refused) = (900, 1_100) }.recoveryTime == 0.1)
     }
 
-    @Test("a second is not steady while a affected shard accepts nothing, even if this shard is small")
+    @Test("a second is not steady while a shard serves nothing, even if this shard is small")
     func silentShard() {
-        let row = row { $0.faults = [EvaluationSample.fault(outages: [30, 3_000])] }
+        let row = row { $0.outages = EvaluationSample.outages([30, 3_000]) }
         #expect(row.recoveryTime == 3 && row.recoveryTimeAfterHealing == 1)
-        let silent = self.row { $0.faults = [EvaluationSample.fault(outages: [30, nil])] }
+        let silent = self.row { $0.outages = EvaluationSample.outages([30, nil]) }
         #expect(silent.recoveryTime == nil && silent.silentShards == [2] && silent.outages == [30])
     }
 
@@ -67,30 +67,29 @@ struct EvaluationRowTests {
         #expect(!Evaluation(run).text(in: "RUN").contains("overlap"))
     }
 
-    @Test("a fault is effective if something shows it, and payments were in flight to its shards")
-    func effective() {
-        #expect(row { _ in }.effect == .effective)
-        let ineffective = [
-            row { $0.faults[0].evidence = [] }, row { $0.faults[0].shards = [] },
-            row { $0.faults[0].shards[0].hadPayments = false },
-        ]
-        #expect(
-            ineffective.map(\.effect) == [
-                .ineffective(why: "there is no evidence of it"), .ineffective(why: "no shard was exposed to it"),
-                .ineffective(why: "its shards had no payments in flight"),
-            ])
-        #expect(
-            ineffective.allSatisfy { !$0.isEffective && $0.outages.isEmpty && $0.recoveryTime == nil && $0.late == 0 })
+    @Test("a fault is injected if something shows it, also if it did no harm")
+    func injected() {
+        #expect(row { $0.outages = [] }.isInjected)
+        #expect(!row { $0.faults[0].evidence = [] }.isInjected)
         let failed = row { $0.faults[0].failure = "no permission" }
-        #expect(failed.effect == .notInjected(why: "no permission") && !failed.isEffective)
+        #expect(!failed.isInjected && failed.outages.isEmpty && failed.recoveryTime == nil)
     }
 
-    @Test("only shards with payments in flight have an outage")
+    @Test("an outage belongs to the fault or the healing that it overlaps, and each shard's longest one counts")
     func outages() {
-        let row = row {
-            $0.faults = [EvaluationSample.fault(outages: [70, 40, 900])]
-            $0.faults[0].shards[2].hadPayments = false
-        }
-        #expect(row.outages == [40, 70])
+        let times: [(UInt16, Double, Double)] = [(1, 1, 4), (1, 4.99, 5.06), (2, 5, 5.02), (2, 7.4, 8.3), (3, 7.6, 9)]
+        #expect(row { $0.outages = times.map { .init(shard: $0, begin: $1, end: $2) } }.outages == [70, 900])
+    }
+
+    @Test("a wait that is usual in the baseline is no outage, unless it is long")
+    func usualWaits() {
+        let baseline = (0..<5).flatMap { EvaluationSample.outages([4, 100, 900], at: Double($0)) }
+        let waits = baseline + EvaluationSample.outages([30, 190, 600], at: 6)
+        var run = EvaluationSample.run()
+        run.findOutages(among: waits)
+        #expect(run.outages.map(\.shard) == [3, 3, 3, 3, 3, 1, 3] && run.outageResolution == 0.5)
+        run.scenario.limits[.kill] = .init(outage: 0.15)
+        run.findOutages(among: waits)
+        #expect(run.outages.suffix(3).map(\.shard) == [1, 2, 3], "no wait that misses a limit is left out")
     }
 }

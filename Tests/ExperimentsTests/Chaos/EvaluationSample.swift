@@ -5,7 +5,8 @@ import SuanpanWorkload
 
 /// Runs to evaluate. In each tenth of a second 2,000 payments are due, and all are quick. Tests change the rest.
 enum EvaluationSample {
-    /// A run of 15 seconds without faults. The baseline ends after 5 seconds, and a payment is late after 20 ms.
+    /// A run of 15 seconds. The baseline ends after 5 seconds, and a payment is late after 20 ms. Each fault stops
+    /// shard 1 for 40 ms.
     static func run(_ faults: [RunRecord.Fault] = []) -> RunRecord {
         var run = RunRecord(
             Scenario(name: "leader-lost"),
@@ -21,26 +22,28 @@ enum EvaluationSample {
             return tenth
         }
         (run.load.sent, run.accepted, run.faults) = (300_000, 300_000, faults)
+        run.outages = faults.flatMap { outages([40], at: $0.begin) }
+        (run.load.availability.served, run.load.p50Ms, run.load.p99Ms) = (300_000, 3, 8)
         run.audit = AuditReport()
         run.audit?.acknowledged = 300_000
         return run
     }
 
-    /// An effective fault, and was healed after two seconds.
-    ///
-    /// - Parameter outages: in milliseconds, of shards 1, 2, 3 …
-    static func fault(
-        _ number: Int = 1, _ kind: Fault.Kind = .kill, at begin: Double = 5, outages: [Double?] = [40]
-    ) -> RunRecord.Fault {
+    /// A fault that was injected, and healed after two seconds.
+    static func fault(_ number: Int = 1, _ kind: Fault.Kind = .kill, at begin: Double = 5) -> RunRecord.Fault {
         var fault = RunRecord.Fault(
             number: number, kind: kind, text: "\(kind) of node 3", mechanism: "signal", nodes: [3], begin: begin)
         fault.end = begin + 2
         fault.caughtUp = begin + 2.5
         fault.evidence = ["process gone"]
-        fault.shards = outages.enumerated().map { position, milliseconds in
-            RunRecord.Outage(shard: UInt16(position + 1), hadPayments: true, milliseconds: milliseconds)
-        }
         return fault
+    }
+
+    /// - Parameter milliseconds: of shards 1, 2, 3 … `nil` = until the load ends.
+    static func outages(_ milliseconds: [Double?], at begin: Double = 5) -> [Outage] {
+        zip(1..., milliseconds).map { shard, length in
+            Outage(shard: shard, begin: begin, end: length.map { begin + $0 / 1_000 } ?? 15, isOver: length != nil)
+        }
     }
 
     /// Evaluates a run with one fault after a change.

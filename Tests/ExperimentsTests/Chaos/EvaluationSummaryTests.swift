@@ -17,6 +17,14 @@ struct EvaluationSummaryTests {
         return summary
     }
 
+    /// A summary of runs with one kill each, and these outages in milliseconds.
+    private func summary(outages: [[Double]]) -> ChaosSummary {
+        var rest = outages
+        return summary(outages.map { _ in EvaluationSample.fault() }) {
+            $0.outages = EvaluationSample.outages(rest.removeFirst())
+        }
+    }
+
     /// The cells of the first line that begins with a word, with single spaces.
     private func line(_ word: String, of summary: ChaosSummary) -> String? {
         summary.text.split(separator: "\n").first { $0.hasPrefix("\(word) ") }?
@@ -25,23 +33,21 @@ struct EvaluationSummaryTests {
 
     @Test("the interval of a median needs six faults, and more shards do not make it narrower")
     func medians() {
-        func faults(_ count: Int, shards: Int) -> [RunRecord.Fault] {
-            (1...count).map { number in
-                EvaluationSample.fault(outages: [Double?](repeating: Double(number * 10), count: shards))
-            }
+        func kills(_ count: Int, shards: Int) -> ChaosSummary {
+            summary(outages: (1...count).map { Array(repeating: Double($0 * 10), count: shards) })
         }
-        #expect(line("kill", of: summary(faults(5, shards: 1))) == "kill 5 0 5 30 ms - - 50 ms")
-        #expect(line("kill", of: summary(faults(6, shards: 1))) == "kill 6 0 6 35 ms 10 ms 60 ms 60 ms")
-        #expect(line("kill", of: summary(faults(6, shards: 4))) == "kill 6 0 24 35 ms 10 ms 60 ms 60 ms")
+        #expect(line("kill", of: kills(5, shards: 1)) == "kill 5 0 5 30 ms - - 50 ms")
+        #expect(line("kill", of: kills(6, shards: 1)) == "kill 6 0 6 35 ms 10 ms 60 ms 60 ms")
+        #expect(line("kill", of: kills(6, shards: 4)) == "kill 6 0 24 35 ms 10 ms 60 ms 60 ms")
         // The 10th value from below, and the 10th from above.
-        #expect(line("kill", of: summary(faults(30, shards: 1))) == "kill 30 0 30 155 ms 100 ms 210 ms 300 ms")
+        #expect(line("kill", of: kills(30, shards: 1)) == "kill 30 0 30 155 ms 100 ms 210 ms 300 ms")
     }
 
     @Test("a p99 needs 300 faults")
     func tails() {
-        let faults = (1...300).map { EvaluationSample.fault(outages: [Double($0)]) }
-        #expect(summary(faults).text.contains("kill: 99% of the outages took at most 297 ms."))
-        #expect(!summary(Array(faults.dropLast())).text.contains("99% of"))
+        let outages = (1...300).map { [Double($0)] }
+        #expect(summary(outages: outages).text.contains("kill: 99% of the outages took at most 297 ms."))
+        #expect(!summary(outages: outages.dropLast()).text.contains("99% of"))
     }
 
     @Test("after ten faults without a failure, the summary says what that proves")
@@ -78,24 +84,26 @@ struct EvaluationSummaryTests {
         #expect(runs.text.contains("run 2: inconclusive\n") && !runs.text.contains("seed 41"))
     }
 
-    @Test("an ineffective fault of a drawn schedule is named, but is no reason against the run")
-    func ineffectiveFaults() {
-        var ineffective = EvaluationSample.fault(3, .clock)
-        ineffective.shards = []
-        let drawn = summary([ineffective]) { $0.scenario.seed = 9 }
+    @Test("a drawn fault without evidence is named, but is no reason against the run")
+    func faultsWithoutEvidence() {
+        var unseen = EvaluationSample.fault(3, .clock)
+        unseen.evidence = []
+        let drawn = summary([unseen]) { ($0.scenario.seed, $0.outages) = (9, []) }
         #expect(drawn.verdict == .valid && line("clock", of: drawn) == "clock 0 1 0 - - - -")
         #expect(drawn.text.contains("  seed 9, fault 3: clock of node 3\n"))
-        #expect(summary([ineffective]).verdict == .inconclusive)
+        #expect(summary([unseen]).verdict == .inconclusive)
     }
 
     @Test func widthOfTheLines() {
         let faults = Fault.Kind.allCases.map { kind in
-            var fault = EvaluationSample.fault(1, kind, outages: [Double?](repeating: 123_456, count: 24))
+            var fault = EvaluationSample.fault(1, kind)
             fault.text = String(repeating: "word ", count: 40)
-            if kind == .slow { fault.shards = [] }
+            if kind == .slow { fault.evidence = [] }
             return fault
         }
-        let text = summary(Array(repeating: faults, count: 7).flatMap { $0 }).text
+        let text = summary(Array(repeating: faults, count: 7).flatMap { $0 }) {
+            $0.outages = EvaluationSample.outages(Array(repeating: 123_456, count: 24))
+        }.text
         for line in text.split(separator: "\n") { #expect(line.count < 80, "\(line)") }
     }
 }

@@ -85,13 +85,13 @@ struct EvaluationVerdictTests {
                 "fault 1 degraded latency for 0.300 s; the limit is 0.200 s",
             ])
         let silent = self.evaluated {
-            $0.faults = [EvaluationSample.fault(outages: [nil])]
+            $0.outages = EvaluationSample.outages([nil])
             $0.scenario.limits[.kill] = Scenario.Limit(outage: 60)
         }
         #expect(silent.reasons == ["fault 1 stopped a shard until the load ended; the limit is 60.000 s"])
         // After Ctrl-C, no shard had the time to recover.
         let interrupted = self.evaluated {
-            $0.faults = [EvaluationSample.fault(outages: [nil])]
+            $0.outages = EvaluationSample.outages([nil])
             $0.scenario.limits[.kill] = Scenario.Limit(outage: 60, recovery: 60)
             $0.interrupted = true
         }
@@ -104,7 +104,7 @@ struct EvaluationVerdictTests {
             run.scenario.mayStop = true
             run.lastingOutage = "shard 3 has no leader"
             run.unknown = 40
-            run.faults = [EvaluationSample.fault(outages: [nil])]
+            run.outages = EvaluationSample.outages([nil])
             run.scenario.limits[.kill] = Scenario.Limit(outage: 1, recovery: 1)
         }
         #expect(evaluated(stopped).verdict == .valid)
@@ -126,27 +126,27 @@ struct EvaluationVerdictTests {
     }
 
     @Test("faults that tested nothing share a reason")
-    func ineffectiveFaults() {
+    func untestedFaults() {
         let evaluation = evaluated {
             $0.faults = (1...4).map { EvaluationSample.fault($0) }
-            for position in [1, 3] { $0.faults[position].shards = [] }
+            for position in [1, 3] { $0.faults[position].evidence = [] }
             $0.faults[2].failure = "node 3 is gone"
         }
         #expect(evaluation.verdict == .unknown)
         #expect(
             evaluation.reasons == [
                 "fault 3 could not be injected: node 3 is gone",
-                "faults 2, 4 affected no payments: no shard was exposed to it",
+                "faults 2, 4 left no evidence",
             ])
     }
 
-    @Test("an idle fault is named, and counts only against a written scenario")
-    func idleFaults() {
-        let written = evaluated { $0.faults[0].shards = [] }
-        let drawn = evaluated { ($0.faults[0].shards, $0.scenario.seed) = ([], 771_226) }
+    @Test("a fault without evidence is named, and counts only against a written scenario")
+    func faultsWithoutEvidence() {
+        let written = evaluated { $0.faults[0].evidence = [] }
+        let drawn = evaluated { ($0.faults[0].evidence, $0.scenario.seed) = ([], 771_226) }
         #expect(written.verdict == .inconclusive && drawn.verdict == .valid)
-        #expect(drawn.reasons == ["fault 1 affected no payments: no shard was exposed to it"])
-        let busy = evaluated { ($0.faults[0].shards, $0.scenario.seed, $0.load.generatorLimited) = ([], 1, true) }
+        #expect(drawn.reasons == ["fault 1 left no evidence"])
+        let busy = evaluated { ($0.faults[0].evidence, $0.scenario.seed, $0.load.generatorLimited) = ([], 1, true) }
         #expect(busy.verdict == .inconclusive)
     }
 
@@ -156,10 +156,15 @@ struct EvaluationVerdictTests {
         let silent = evaluated { run in
             for position in 0..<50 { run.tenths[position].accepted = 0 }
         }
-        #expect(silent.verdict == .inconclusive && silent.reasons == ["no payment was accepted before the first fault"])
-        // One steady second is enough.
-        #expect(evaluated { EvaluationSample.disturb(&$0, 0..<40) }.verdict == .valid)
-        #expect(evaluated { EvaluationSample.disturb(&$0, 0..<41) }.verdict == .inconclusive)
+        #expect(silent.verdict == .inconclusive && silent.reasons[0].contains("no payment accepted"))
+        // A recovery time needs one steady second to compare with.
+        for (disturbed, verdict) in [(40, Verdict.valid), (41, .inconclusive)] {
+            let evaluation = evaluated {
+                EvaluationSample.disturb(&$0, 0..<disturbed)
+                $0.scenario.limits[.kill] = Scenario.Limit(recovery: 5)
+            }
+            #expect(evaluation.verdict == verdict)
+        }
     }
 
     @Test("the worst finding decides, and all are named")

@@ -23,7 +23,7 @@ struct ReportPageTests {
         #expect(PageTags.problems(ofReport: html) == [])
         // All faults have their row, and details in it.
         #expect(html.components(separatedBy: "<details").count == 61)
-        #expect(html.components(separatedBy: "<path class='lane flow'").count == 61)
+        #expect(html.components(separatedBy: "When payments were served").count == 61)
     }
 
     @Test func anOutageIsAGapInTheLaneOfItsShard() {
@@ -31,7 +31,7 @@ struct ReportPageTests {
             $0.attributes["class"] == "lane flow"
         }
         // The axis has 4,000 columns for five seconds. The outage begins after one second, and takes 40 ms.
-        #expect(lanes.map { $0.attributes["d"] } == ["M0 80H800M832 80H4000"])
+        #expect(lanes.last?.attributes["d"] == "M0 80H800M832 80H4000")
     }
 
     @Test func textsFromOutsideStayTexts() {
@@ -43,7 +43,7 @@ struct ReportPageTests {
     @Test func anEmptyRunHasAPage() {
         var record = ReportSample(faults: 0, seconds: 1).record
         record.tenths = []
-        record.series = []
+        record.outages = []
         record.leaderSpans = []
         record.nodeSpans = []
         record.audit = nil
@@ -53,7 +53,6 @@ struct ReportPageTests {
     @Test func aFaultThatWasNotInjectedSaysWhy() {
         var record = ReportSample(faults: 2).record
         record.faults[1].failure = "node 2 does not run"
-        record.faults[1].shards = []
         #expect(ReportPage.html(record, Evaluation(record)).contains("The fault was not injected: node 2 does not run"))
     }
 

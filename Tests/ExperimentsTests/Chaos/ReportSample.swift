@@ -62,8 +62,7 @@ struct ReportSample {
         fault.evidence = ["process gone\(outside)"]
         for shard in 0..<shards where hitsAllShards || cluster.leaders[shard] == victim {
             let outage = Double(40 + (number * 137 + shard * 31) % 700)
-            fault.shards.append(
-                RunRecord.Outage(shard: UInt16(shard + 1), hadPayments: true, milliseconds: outage))
+            record.outages.append(Outage(shard: UInt16(shard + 1), begin: begin, end: begin + outage / 1_000))
             interrupt(shard, at: begin, milliseconds: outage, &record, &cluster)
         }
         record.faults.append(fault)
@@ -111,7 +110,6 @@ struct ReportSample {
                 RunRecord.Span(
                     of: UInt32(shard + 1), value: "\(cluster.leaders[shard])", begin: cluster.ledSince[shard],
                     end: length))
-            record.series.append(RunRecord.Series(shard: UInt16(shard + 1), counts: cluster.accepted[shard]))
         }
         for position in 0..<seconds * 10 {
             var tenth = LoadInterval()

@@ -1,15 +1,18 @@
+import SuanpanClearingModel
 import SuanpanExperiments
 import SuanpanFaults
 import Testing
 
-/// Which nodes and shards a fault means, and what a run notes about them.
+/// Which nodes a fault means, and what a run notes about them.
 struct RunFaultTests {
     private let all: [UInt32] = [1, 2, 3, 4, 5, 6]
 
     private func target(_ text: String) throws -> Target { try #require(Target(text)) }
 
     @Test func targetsBecomeNumbers() throws {
-        func numbers(_ target: Target) -> [UInt32] { target == .busiest ? [3] : [5, 6] }
+        func numbers(_ target: Target, _: [NodeID]) -> [NodeID] {
+            (target == .busiest ? [3] : [5, 6]).map { NodeID($0) }
+        }
         let kill = try Fault.kill(.busiest).fixed(numbers)
         #expect(kill == .kill(try target("3")) && kill.fixedNodes(of: all) == [3])
         let cut = try Fault.partition(.between(.busiest, .site("Shenzhen"), isOneWay: true)).fixed(numbers)
@@ -19,32 +22,6 @@ struct RunFaultTests {
         #expect(Fault.partition(.ring).fixedNodes(of: all) == all)
         let clock = try Fault.clock(.busiest, milliseconds: 3_000).fixed(numbers)
         #expect(clock == .clock(try target("3"), milliseconds: 3_000))
-    }
-
-    @Test func aFaultOfNodesAffectsWhatTheyLead() throws {
-        let freeze = Fault.pause(try target("3,4"))
-        #expect(freeze.affects(leader: 3, replicas: [1, 3, 5], of: all))
-        #expect(!freeze.affects(leader: 1, replicas: [1, 3, 5], of: all))
-        let clients = Fault.partition(.clients(try target("3")))
-        #expect(clients.affects(leader: 3, replicas: [1, 3, 5], of: all))
-        #expect(!clients.affects(leader: 1, replicas: [1, 3, 5], of: all))
-    }
-
-    @Test func aPartitionAffectsShardsOnBothSides() throws {
-        let around = Fault.partition(.around(try target("1,2")))
-        #expect(around.affects(leader: 1, replicas: [1, 3, 5], of: all))
-        #expect(around.affects(leader: 3, replicas: [1, 3, 5], of: all))
-        #expect(!around.affects(leader: 3, replicas: [3, 4, 5], of: all))
-        #expect(!around.affects(leader: 1, replicas: [1, 2], of: all))
-
-        let between = Fault.slow(.between(try target("1"), try target("3"), isOneWay: true), Fault.Pace())
-        #expect(between.affects(leader: 3, replicas: [1, 3, 5], of: all))
-        #expect(!between.affects(leader: 5, replicas: [1, 3, 5], of: all))
-
-        // In a ring of six, node 1 still reaches the nodes 2 and 6.
-        let ring = Fault.partition(.ring)
-        #expect(ring.affects(leader: 1, replicas: [1, 2, 3], of: all))
-        #expect(!ring.affects(leader: 1, replicas: [6, 1, 2], of: all))
     }
 
     @Test func samplesBecomeSpans() {

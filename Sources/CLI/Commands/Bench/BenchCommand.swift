@@ -23,8 +23,8 @@ struct BenchCommand: AsyncParsableCommand {
 
             \(StorageCase.all.map { "\($0.name): \($0.about)" }.joined(separator: "\n"))
 
-            Exit codes: 0 every case is valid, 1 a case failed or its audit is invalid, 2 something was not checked, \
-            3 a case is inconclusive (the load generator was the bottleneck), 130 interrupted.
+            Exit codes: 0 every case is valid, 1 its safety or its service failed, 2 something was not checked, \
+            3 a case is inconclusive (this machine did not carry its load), 130 interrupted.
 
             Example:
               suanpan bench --case lone --duration 2s

@@ -1,4 +1,5 @@
 import ArgumentParser
+import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanExperiments
@@ -49,6 +50,25 @@ struct DrawOptions: ParsableArguments {
         .drawn(
             seed: seed, profile: profile ?? .minority, seconds: duration?.seconds ?? 60, rate: rate,
             cluster: Scenario.Cluster())
+    }
+
+    /// Draws a scenario for a cluster that runs, of the faults that it allows. It never wipes one of its disks.
+    func scenario(seed: UInt64, for workspace: Workspace) async throws -> Scenario {
+        try workspace.requireRunning()
+        let status = try await workspace.survey()
+        let kinds = Fault.Kind.allCases.filter { kind in
+            if status.isElsewhere == true { return status.allowsFaults && !kind.needsNodesHere }
+            return kind != .wipe && (status.allowsFaults || !kind.isInsideNode)
+        }
+        let scenario = Scenario.drawn(
+            seed: seed, profile: profile ?? .minority, seconds: duration?.seconds ?? 60, rate: rate,
+            on: Scenario.Layout(nodes: status.nodes.map { (NodeID($0.id), $0.city) }, kinds: Set(kinds)))
+        guard !scenario.steps.isEmpty else {
+            throw FlagError(
+                "the nodes allow no fault of this profile: 'suanpan cluster restart all --allow-faults"
+                    + "\(workspace.flag)' changes this, or 'allowFaults: true' in each node.yaml")
+        }
+        return scenario
     }
 }
 

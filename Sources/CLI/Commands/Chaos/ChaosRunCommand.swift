@@ -13,13 +13,16 @@ struct ChaosRunCommand: AsyncParsableCommand {
             the scenario says otherwise, banks authorise the payments, subscribers are notified, and windows settle.
 
             A scenario with 'cluster:' gets a new cluster, which is removed if the run is valid. Any other scenario \
-            runs on the cluster in --dir. Whatever happens, all faults are healed. If its nodes run on other \
+            runs on the cluster in --dir, and so do the faults of a seed if you give --dir. \
+            Whatever happens, all faults are healed. If its nodes run on other \
             machines, queries take the place of the audit, and nodes cannot be paused, powered off, restarted or wiped.
 
-            Exit codes: 0 valid, 1 failed (a payment or notification lost or duplicated, books that differ, a shard \
-            that does not recover, a limit exceeded), 2 unknown (the audit was incomplete), 3 inconclusive (a fault \
-            of a written scenario affected no payments, or the machine was too busy to measure latency), \
-            130 interrupted.
+            There are two verdicts. Safety fails if a payment or notification is lost or duplicated, if books differ, \
+            or if a shard does not recover. Service fails if 'expect' is missed. While a shard has its quorum, it also \
+            fails with an outage over 5 s, a p99 over 5 s, or an availability under 99%.
+
+            Exit codes: 0 both valid, 1 either failed, 2 unknown (the audit was incomplete), 3 inconclusive (the \
+            machine did not carry the baseline, or a written fault left no evidence), 130 interrupted.
 
             Example:
               suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
@@ -30,8 +33,8 @@ struct ChaosRunCommand: AsyncParsableCommand {
     @OptionGroup var draw: DrawOptions
     @Option(help: "Inject only the faults with these numbers, as in 1,4.") var only: String?
     @Option(help: "Leave out the faults with these numbers, as in 3.") var without: String?
-    @Flag(help: "Ignore 'expect' in the file: no outage is too long.") var unlimited = false
-    @Option(in: 1...10_000, help: "The number of runs, each with the next seed.")
+    @Flag(help: "Judge no times: no outage, p99 or recovery is too long.") var unlimited = false
+    @Option(in: 1...10_000, help: "The number of runs, each with the next seed, and with a folder of its own in --out.")
     var count: Int?
     @Option(help: "A new directory for the results. Default: chaos/DATE-TIME-NAME", completion: .directory)
     var out: String?
@@ -39,50 +42,55 @@ struct ChaosRunCommand: AsyncParsableCommand {
     @OptionGroup var output: EvaluationOutput
 
     func run() async throws {
-        if let count, output.junit != nil || (out != nil && count > 1) {
-            throw FlagError("--out and --junit are for one run: leave out --count")
+        if let out, !(FileStore.names(out) ?? []).isEmpty {
+            throw LaunchError.configuration("\(out) has files already: name a new directory with --out")
         }
         try output.check()
         let seed = draw.firstSeed
-        let scenario = try scenario(seed: seed)
-        if let count { return try await interruptible { try await runSeries(of: count, from: seed) } }
-        let run = try chaosRun(scenario) { Terminal.note($0) }
+        let scenario = try await scenario(seed: seed)
+        if let count { return try await interruptible { try await runSeries(of: count, scenario.name, from: seed) } }
+        let run = try chaosRun(scenario, in: out) { Terminal.note($0) }
         let record = try await interruptible { try await run.run(on: location.workspace) }
         try output.write(record, in: run.directory, flag: scenario.cluster == nil ? location.workspace.flag : "")
         if record.interrupted { throw ExitCode(ExitStatus.interrupted) }
         try Evaluation(record).verdict.exit()
     }
 
-    private func runSeries(of count: Int, from first: UInt64) async throws {
+    private func runSeries(of count: Int, _ scenarioName: String, from first: UInt64) async throws {
         var summary = ChaosSummary()
+        var junit = JUnit()
         var hasErrors = false
         for number in 0..<UInt64(count) where !Task.isShuttingDownGracefully {
             let seed = first &+ number
             let name = file == nil ? "seed \(seed)" : "run \(number + 1)"
+            // A seed that nobody has chosen would give the tests other names each time.
+            let suite = draw.seed != nil ? name : "\(file == nil ? "random" : scenarioName), run \(number + 1)"
+            let folder = out.map { "\($0)/\(name.replacing(" ", with: "-"))" }
             do {
-                let run = try chaosRun(try scenario(seed: seed)) { _ in }
+                let run = try await chaosRun(scenario(seed: seed), in: folder) { _ in }
                 let record = try await run.run(on: location.workspace)
-                if record.interrupted { break }
                 let evaluation = Evaluation(record)
                 summary.add(evaluation, in: run.directory)
-                let longest = evaluation.rows.flatMap(\.outages).max().map { ", longest outage \(Int($0)) ms" }
-                Terminal.note("\(name): \(summary.runs.last?.verdict.rawValue ?? "")\(longest ?? "")")
+                junit.add(evaluation, named: suite)
+                Terminal.note("\(name): \(evaluation.verdicts), availability \(record.load.availability.percent)")
             } catch  where !Task.isShuttingDownGracefully {
                 // The other runs can still show something.
                 hasErrors = true
+                junit.add(error, named: suite)
                 Terminal.note("\(name): \(error)")
             } catch {
                 break
             }
         }
+        try output.write(junit)
         output.format.render(summary.runs, text: summary.text)
         if Task.isShuttingDownGracefully { throw ExitCode(ExitStatus.interrupted) }
         try (hasErrors ? .failed : summary.verdict).exit()
     }
 
-    private func chaosRun(_ scenario: Scenario, log: @escaping Testbed.Log) throws -> ChaosRun {
-        var run = try ChaosRun(scenario, in: out)
-        run.log = log
+    private func chaosRun(_ scenario: Scenario, in directory: String?, log: @escaping Testbed.Log) throws -> ChaosRun {
+        var run = try ChaosRun(scenario, in: directory)
+        (run.log, run.ignoresTimes) = (log, unlimited)
         // The data of many clusters would fill the disk. Only a failure is worth that.
         if count != nil { run.keeps = [.failed] }
         if keep { run.keeps = Set(Verdict.allCases) }
@@ -90,8 +98,11 @@ struct ChaosRunCommand: AsyncParsableCommand {
     }
 
     /// The scenario that the argument names, or the one that is drawn from the seed.
-    private func scenario(seed: UInt64) throws -> Scenario {
-        guard let file else { return try selected(draw.scenario(seed: seed)) }
+    private func scenario(seed: UInt64) async throws -> Scenario {
+        guard let file else {
+            if location.dir == nil { return try selected(draw.scenario(seed: seed)) }
+            return try await selected(draw.scenario(seed: seed, for: location.workspace))
+        }
         if draw.isForDrawing {
             throw FlagError("\(file) defines the faults: leave out --seed, --profile and --duration")
         }
@@ -103,8 +114,12 @@ struct ChaosRunCommand: AsyncParsableCommand {
         } else {
             throw FlagError("\(file) cannot be read: 'suanpan chaos list' shows the built-in scenarios")
         }
-        if let rate = draw.rate { scenario.load.rate = rate }
-        if unlimited { scenario.limits = [:] }
+        if let rate = draw.rate { (scenario.load.rate, scenario.load.percent) = (rate, nil) }
+        if let dir = location.dir, scenario.cluster != nil {
+            throw FlagError(
+                "\(file) makes a cluster of its own, and would not test \(dir): leave out --dir, or use a scenario "
+                    + "without 'cluster'")
+        }
         return try selected(scenario)
     }
 

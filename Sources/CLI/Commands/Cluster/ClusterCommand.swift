@@ -144,7 +144,7 @@ struct ClusterRestart: AsyncParsableCommand {
         commandName: "restart", abstract: "Start stopped nodes, and restart running ones one at a time.",
         discussion: """
             The target 'banks' restarts the simulated banks. Open authorisation requests then time out. \
-            'gateways' restarts the gateways.
+            'gateways' restarts the gateways, and 'cards' the card link and its issuer.
 
             A node on an empty disk just starts, and its shards refill it. --wipe empties the disk first, but only if \
             every shard has a quorum without the node.
@@ -169,6 +169,14 @@ struct ClusterRestart: AsyncParsableCommand {
             }
             try await supervisor.start(.banks())
             return Terminal.out("restarted: the simulated banks")
+        }
+        guard options.target != "cards" else {
+            guard try workspace.cards() != nil, try !workspace.isElsewhere() else {
+                throw LaunchError.usage(
+                    "this cluster has no card link of its own: 'suanpan gateway card-link' runs one")
+            }
+            for child in [Child.issuer, .cardLink] { try await supervisor.start(child) }
+            return Terminal.out("restarted: the card link and the simulated issuer")
         }
         guard options.target != "gateways" else {
             let numbers = try workspace.isElsewhere() ? [] : workspace.supervisedGateways()

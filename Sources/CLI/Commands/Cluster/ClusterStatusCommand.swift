@@ -8,8 +8,9 @@ struct ClusterStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show the health of the cluster, its nodes and its shards.",
         discussion: """
-            Exit codes: 0 healthy (all replicas in sync, no blocker), 4 degraded (a replica is absent, not voting or \
-            lacks runs, or some money cannot move), 5 down (some shards cannot clear payments). A replica that moves \
+            Exit codes: 0 healthy (all replicas in sync, no blocker), 4 degraded (a replica is absent, behind or \
+            not voting, some money cannot move, or the workspace's banks, a gateway or the card link do not run), \
+            5 down (some shards cannot clear payments). A replica that moves \
             is no problem.
 
             Example:
@@ -45,7 +46,7 @@ struct ClusterStatusCommand: AsyncParsableCommand {
                 return false
             }
         }
-        output.render(status, text: table(status))
+        output.render(status.withHealth, text: table(status))
         switch status.health.level {
         case .healthy: break
         case .degraded: throw ExitCode(ExitStatus.degraded)
@@ -57,7 +58,7 @@ struct ClusterStatusCommand: AsyncParsableCommand {
         do {
             while !Terminal.isReaderGone {
                 let status = try await location.workspace.status(topology)
-                if output.json { Terminal.out(JSON.text(status)) } else { Terminal.redraw(table(status)) }
+                if output.json { Terminal.out(JSON.text(status.withHealth)) } else { Terminal.redraw(table(status)) }
                 try await Task.sleep(for: .seconds(1))
             }
         } catch is CancellationError {

@@ -10,7 +10,8 @@ struct ClusterUp: AsyncParsableCommand {
         commandName: "up",
         abstract: "Start the cluster, and create and found it first if there is none.",
         discussion: """
-            The command waits until the cluster can clear payments. An existing cluster starts as it is: of the flags \
+            The command waits until the cluster can clear payments. If it cannot, --detach ends with an error, and \
+            leaves the nodes running. An existing cluster starts as it is: of the flags \
             for a new cluster, it takes only --allow-faults and --ports.
 
             It then supervises the nodes, the gateway, and a process that simulates the banks. They all end together with it.
@@ -86,8 +87,10 @@ struct ClusterUp: AsyncParsableCommand {
             // The last node may need a moment longer than the leaders.
             try? await supervisor.awaitHealth(timeout: .seconds(3))
             let status = try await supervisor.status()
-            Terminal.out(json ? JSON.text(status) : status.table(in: workspace))
-            return ExitStatus.ok
+            Terminal.out(json ? JSON.text(status.withHealth) : status.table(in: workspace))
+            if status.health.level == .down { return ExitStatus.down }
+            // Without the banks, most payments would time out.
+            return status.banks?.isReady == false ? ExitStatus.degraded : ExitStatus.ok
         } catch {
             if Task.isCancelled { throw Abandoned() }
             guard !isNew, let running = try workspace.supervision()?.runningNodes, !running.isEmpty else { throw error }

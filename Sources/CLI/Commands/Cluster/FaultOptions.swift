@@ -26,7 +26,10 @@ struct FaultOptions: ParsableArguments {
 
     private func inject(_ fault: Fault, _ supervisor: SupervisorClient) async throws {
         let workspace = supervisor.workspace
-        if let warning = try await supervisor.status().warning(of: supervisor.preview(fault)) { Terminal.note(warning) }
+        let status = try await supervisor.status()
+        // The warning must be about the same nodes as the fault, also if they are chosen at random.
+        let fault = try fault.fixed(in: status)
+        if let warning = try await status.warning(of: supervisor.preview(fault)) { Terminal.note(warning) }
         guard let duration else {
             let begun = try await supervisor.inject(fault)
             return Terminal.out(

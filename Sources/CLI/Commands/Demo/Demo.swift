@@ -31,7 +31,7 @@ struct Demo: Sendable {
         var experiment = Experiment(plan.trial, on: testbed)
         // With a limit on the payments in flight, a slow machine gets no long backlog.
         experiment.configure = { $0.maximumPending = plan.peak / 4 }
-        let reached = try await run(experiment).load.decidedPerSecond
+        let reached = try await run(experiment).load.servedPerSecond
         let fitted = plan.fitted(toTrial: reached)
         display.update { $0.expect(fitted) }
         display.end(.machine, DemoFindings.machine(reached: reached, peak: fitted.peak, wanted: plan.peak))
@@ -98,10 +98,10 @@ struct Demo: Sendable {
             display.update { $0.markKill(of: fault.nodes[0], at: Int(fault.begin)) }
             display.begin(.failover, "kill -9 of node \(fault.nodes[0]): the other replicas elect new leaders")
         case .ended(let fault):
-            display.begin(.failover, "node \(fault.nodes[0]) restarts; \(DemoFindings.failoverTime(fault))")
+            display.begin(.failover, "node \(fault.nodes[0]) restarts")
         case .over(let fault):
             display.update { $0.mark("back", at: Int(fault.caughtUp ?? 0)) }
-            display.begin(.failover, "node \(fault.nodes[0]) is in sync again; \(DemoFindings.failoverTime(fault))")
+            display.begin(.failover, "node \(fault.nodes[0]) is in sync again")
         case .missed(let fault): throw LaunchError.failed("no node was killed: \(fault.failure ?? "")")
         }
     }

@@ -17,42 +17,38 @@ package enum DemoFindings {
         guard let fault = run.faults.first, let node = run.nodes.first(where: { fault.nodes.contains($0.id) }),
             let end = fault.end, let caughtUp = fault.caughtUp
         else { return ["no node was killed and came back"] }
-        let rate = Readable.whole(run.load.decidedPerSecond)
+        let rate = Readable.whole(run.load.servedPerSecond)
         return [
-            "node \(node.id) (\(node.city)) killed at \(rate) TPS: \(failoverTime(fault))",
+            "node \(node.id) (\(node.city)) killed at \(rate) TPS: \(failoverTime(fault, run))",
             "it was in sync again \(Readable.seconds(caughtUp - end)) after its restart",
-        ] + trouble(run.load)
+            "availability \(run.load.availability.text)",
+        ]
     }
 
-    /// From the kill until the last of the node's shards accepted a payment again.
-    static func failoverTime(_ fault: RunRecord.Fault) -> String {
-        let longest = fault.shards.map { $0.milliseconds ?? .infinity }.max() ?? .infinity
-        return longest.isFinite ? "failover in \(Readable.milliseconds(longest))" : "failover not measured"
+    /// The longest outage of a shard, from the kill until the node was in sync again.
+    private static func failoverTime(_ fault: RunRecord.Fault, _ run: RunRecord) -> String {
+        let outages = run.outages.filter(fault.owns)
+        guard outages.allSatisfy(\.isOver) else { return "a shard has stopped" }
+        return outages.map(\.seconds).max().map { "outage \(Readable.milliseconds($0 * 1_000))" }
+            ?? "outage under \(Readable.milliseconds(run.outageResolution * 1_000))"
     }
 
     package static func surge(_ load: LoadResult, peak: Int) -> [String] {
         let percent = { (count: UInt64) in "\(Fixed(Double(count) * 100 / Double(max(load.sent, 1)), 1))%" }
-        // The mix has 5% rejections. If there are many more, payments have timed out at their banks.
-        let hasKeptUp = load.decidedPerSecond >= Double(peak) * 0.98 && load.acceptedPerSecond >= Double(peak) * 0.9
-        let rate = "\(Readable.whole(load.decidedPerSecond)) TPS for \(Readable.seconds(load.seconds))"
+        let hasKeptUp = load.servedPerSecond >= Double(peak) * 0.98
+        let rate = "\(Readable.whole(load.servedPerSecond)) TPS for \(Readable.seconds(load.seconds))"
         return [
             hasKeptUp
                 ? "\(rate), of \(peak.grouped) offered" : "\(rate): this machine fell behind \(peak.grouped) offered",
             "\(percent(load.withAuthorisation)) needed authorisation, \(percent(load.rejectedCount)) were rejected",
             "latency p50 \(Readable.milliseconds(load.p50Ms)), p99 \(Readable.milliseconds(load.p99Ms)), "
                 + "with the time that banks take",
-        ] + trouble(load)
+            "availability \(load.availability.text)",
+        ]
     }
 
     package static func audit(_ report: AuditReport) -> [String] {
         let losses = "\(report.missing.grouped) lost, \(report.duplicated.grouped) duplicated"
         return ["\(report.verdict): \(report.payments.grouped) accepted payments, \(losses)"]
-    }
-
-    /// What the mix does not intend. A rate alone would hide it.
-    private static func trouble(_ load: LoadResult) -> [String] {
-        let counts = [(load.refusedCount, "refused"), (load.unknown, "timed out"), (load.notSent, "not sent")]
-        let parts = counts.filter { $0.0 > 0 }.map { "\($0.0.grouped) \($0.1)" }
-        return parts.isEmpty ? [] : [parts.joined(separator: ", ")]
     }
 }

@@ -24,11 +24,7 @@ package struct DemoPlan: Sendable {
     package func fitted(toTrial reached: Double) -> DemoPlan {
         guard reached < Double(peak) * 1.1 else { return self }
         // A saturated cluster has full batches and long queues. It keeps up only with less than it reaches then.
-        let possible = Int(reached * 0.8)
-        // Two seconds of measurement justify only two digits.
-        var unit = 1
-        while possible / unit >= 100 { unit *= 10 }
-        return DemoPlan(peak: max(possible / unit * unit, 1), seconds: seconds)
+        return DemoPlan(peak: (reached * 0.8).roughRate, seconds: seconds)
     }
 
     private func scaled(_ file: Scenario, inTime: Bool = true) -> Scenario {

@@ -45,16 +45,16 @@ package struct DemoScreen: Sendable {
         let cities = Table(rows: [nodes.map { "\($0.city), node \($0.id)".padded(to: 20) }, nodes.map(\.state)]).text
         let top = [title, ""] + cities.split(separator: "\n").map { Self.indent + $0 } + [""]
         let bottom = [lastSecond, ""] + Step.allCases.flatMap(lines) + notes
-        // The chart keeps its height while the steps grow to ten lines.
-        let height = min(rows - top.count - max(bottom.count, 12 + notes.count), 7)
+        // The chart keeps its height while the steps grow to eleven lines.
+        let height = min(rows - top.count - max(bottom.count, 13 + notes.count), 7)
         let all = top + chart(columns: columns, rows: height) + bottom
         return all.suffix(max(rows, 0)).map { $0.shortened(to: columns) }
     }
 
-    /// What stays at the end: the chart takes what is left of 15 lines.
+    /// What stays at the end: the chart takes what is left of 17 lines.
     package func summary(columns: Int) -> [String] {
         let text = Step.allCases.filter { steps[$0] != nil }.flatMap(lines) + notes
-        return [title] + chart(columns: columns, rows: seconds.isEmpty ? 0 : 14 - text.count) + text
+        return [title] + chart(columns: columns, rows: seconds.isEmpty ? 0 : 16 - text.count) + text
     }
 
     func lines(of step: Step) -> [String] {
@@ -67,7 +67,7 @@ package struct DemoScreen: Sendable {
         guard let last = seconds.last, steps[.settlement] == nil else { return "" }
         let latency = "p50 \(Readable.milliseconds(last.p50Ms)), p99 \(Readable.milliseconds(last.p99Ms))"
         return Self.indent
-            + "\(Readable.whole(last.decidedPerSecond)) TPS, \(last.rejected.grouped) rejected, \(latency)"
+            + "\(Readable.whole(last.servedPerSecond)) TPS, \(last.rejected.grouped) rejected, \(latency)"
     }
 
     /// A bar for each second, in eighths of a row. The last row has the marks.
@@ -77,7 +77,7 @@ package struct DemoScreen: Sendable {
         guard !seconds.isEmpty else { return Array(repeating: "", count: rows) }
         let width = max(min(room / max(length, seconds.count), 3), 1)
         let first = max(seconds.count - room / width, 0)
-        let eighths = seconds[first...].map { Int(($0.decidedPerSecond / Double(peak) * Double(height * 8)).rounded()) }
+        let eighths = seconds[first...].map { Int(($0.servedPerSecond / Double(peak) * Double(height * 8)).rounded()) }
         let blocks = Array(" ▁▂▃▄▅▆▇█")
         let bars = (0..<height).reversed().map { row in
             let label = row == height - 1 ? "\(peak.grouped) TPS" : row == 0 ? "0" : ""
@@ -92,7 +92,7 @@ package struct DemoScreen: Sendable {
 }
 
 extension LoadInterval {
-    fileprivate var decidedPerSecond: Double { Double(accepted + rejected) / max(seconds, 1e-3) }
+    fileprivate var servedPerSecond: Double { Double(served) / max(seconds, 1e-3) }
 }
 
 extension String {

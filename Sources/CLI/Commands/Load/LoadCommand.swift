@@ -72,9 +72,9 @@ struct LoadCommand: AsyncParsableCommand {
         let result = try await run(try await load())
         for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
         output.render(result)
-        if let undecided = result.undecided {
+        if let unserved = result.unserved {
             let reason = result.refusal ?? "'suanpan cluster status\(location.workspace.flag)' shows what is wrong now"
-            Terminal.note("\(undecided); \(reason)")
+            Terminal.note("\(unserved); \(reason)")
         }
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }
         if result.generatorLimited {
@@ -94,6 +94,12 @@ struct LoadCommand: AsyncParsableCommand {
         let intervals = Mutex<[LoadInterval]>([])
         load.interval = { interval in intervals.withLock { $0.append(interval) } }
         load.live = { Terminal.note($0) }
+        let watch = Task { [excuses = load.excuses, workspace = location.workspace] in
+            repeat {
+                excuses.update(stoppedBanks: (try? workspace.supervision())?.faults.stoppedBanks ?? [])
+            } while (try? await Task.sleep(for: .milliseconds(500))) != nil
+        }
+        defer { watch.cancel() }
         let result = try await interruptible(
             { [load] in
                 Terminal.note(LoadInterval.heading)

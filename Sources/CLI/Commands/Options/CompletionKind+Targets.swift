@@ -5,7 +5,7 @@ extension CompletionKind {
     /// The nodes of the cluster for `cluster kill` and similar commands. The other targets have a colon, and bash
     /// completes no word with a colon.
     static var targets: CompletionKind {
-        .custom { words, _, _ in ((try? cluster(words).state().nodes) ?? []).map { "\($0.id)" } + ["all"] }
+        .custom { words, _, _ in ((try? cluster(words).state().nodes) ?? []).map { "\($0.id)" } + ["all", "random"] }
     }
     /// The names of the cluster's certificates.
     static var certificates: CompletionKind { .custom { words, _, _ in cluster(words).certificates.names } }

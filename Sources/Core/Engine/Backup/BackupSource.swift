@@ -50,7 +50,7 @@ final class BackupSource {
             return then(reply)
         }
         reply.applied = group.appliedEnd
-        reply.isCurrent = group.raft.leaderIsLive && group.catchUp.isLevel(now: engine.now)
+        reply.isCurrent = group.raft.leaderIsLive && engine.isInSync(group.shard)
         switch request.part {
         case .base: respond(engine.base(of: group)?.slab ?? .empty)
         case .entries(let index): engine.readEntries(after: index, into: reply, then: then)

@@ -8,17 +8,20 @@ struct CatchUp {
     private static let memory = MonotonicTime.Span.seconds(4)
 
     private var round: (goal: LogIndex, began: MonotonicTime)?
-    /// When the last short round ended; `nil` = none has in this process.
+    /// When the last round ended; `nil` = it was long, or none has ended in this process.
     private var levelAt: MonotonicTime?
 
     /// The leader has said how much is committed.
     mutating func heard(commit: LogIndex, applied: LogIndex, now: MonotonicTime) {
         if let round, applied >= round.goal {
-            if now - round.began < Self.shortRound { levelAt = now }
+            levelAt = now - round.began < Self.shortRound ? now : nil
             self.round = nil
         }
         if applied >= commit { (round, levelAt) = (nil, now) } else if round == nil { round = (commit, now) }
     }
 
-    func isLevel(now: MonotonicTime) -> Bool { levelAt.map { now - $0 < Self.memory } ?? false }
+    func isLevel(applied: LogIndex, now: MonotonicTime) -> Bool {
+        if let round, applied < round.goal, now - round.began >= Self.shortRound { return false }
+        return levelAt.map { now - $0 < Self.memory } ?? false
+    }
 }

@@ -68,6 +68,7 @@ final class ClearingShard {
     /// Duplicate checks and reads of runs that are under way. The replica is not removed before they end.
     var searches = 0
     var load = Load()
+    var availability = ShardAvailability()
 
     /// What the leader must know about a sealed entry until the entry is applied.
     struct SealedEntry {
@@ -205,6 +206,7 @@ final class ClearingShard {
         mayOweCredits = true
         guard group.isLeader else { return }
         afterApply(entry)
+        availability.count(decisions, now: engine.now)
         for correction in ledger.corrections { emit(correction, in: engine) }
         while let (index, term, sealed) = proposed.first, index <= entry.index {
             proposed.removeFirst()

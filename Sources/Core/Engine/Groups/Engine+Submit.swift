@@ -13,6 +13,7 @@ extension Engine {
         if phase != .running { return refuse(reply, shard: submit.shard, .shuttingDown) }
         if isDiskFull {
             RareEvent.diskFullRefused.happened()
+            shard.availability.countRefused(submit.count, now: now)
             return refuse(
                 reply, shard: submit.shard, .diskFull, message: "the node's disk is full: free space or move the leader"
             )
@@ -20,13 +21,16 @@ extension Engine {
         if let refused = check(submit, connection.authority) {
             return refuse(reply, shard: submit.shard, refused.code, record: refused.record, message: refused.message)
         }
-        if refusesForDate(reply, group) { return }
+        if refusesForDate(reply, group) { return shard.availability.countRefused(submit.count, now: now) }
         let account = connection.account
         guard shard.queue.hasRoom(for: submit.count, of: account),
             connection.pendingRequests < Limits.connectionWindowRequests,
             connection.pendingBytes + bytes <= Limits.connectionWindowBytes, duplicateCheck.hasRoom(for: account),
             !shard.areRunsBehind || (0..<submit.count).allSatisfy({ submit[$0].act?.isEnd == true })
-        else { return refuse(reply, shard: submit.shard, .overloaded) }
+        else {
+            shard.availability.countRefused(submit.count, now: now)
+            return refuse(reply, shard: submit.shard, .overloaded)
+        }
         shard.queue.add(submit.count, to: account)
         connection.pendingRequests += 1
         connection.pendingBytes += bytes
@@ -86,6 +90,7 @@ extension Engine {
     /// Refuses a request that has its share of the limits, but is in no entry.
     private func refuse(_ request: PendingRequest, of shard: ClearingShard, _ code: RefusalCode, _ message: String = "")
     {
+        if code != .notLeader { shard.availability.countRefused(request.count, now: now) }
         shard.dequeue(request)
         release(request)
         refuse(request.reply, shard: shard.shard, code, message: message)

@@ -218,11 +218,17 @@ extension Engine {
 
     func sendNotices() {
         linkWatch.noticesSent(now)
-        for group in groups.all where group.isReady {
-            group.catchUp.heard(commit: group.commit, applied: group.applied, now: now)
-        }
+        for shard in groups.clearing { shard.availability.start(now: now) }
         let notice = notice
+        for lead in notice.leads { measure(against: lead) }
         for peer in peers where peer.isConnected { send(notice, to: peer) }
+    }
+
+    /// Notes what a leader says about its group. The leader may be this node.
+    private func measure(against lead: NodeNotice.Leadership) {
+        guard let commit = lead.commit, let group = groups[lead.shard], group.raft.term == lead.term else { return }
+        group.catchUp.heard(commit: commit, applied: group.applied, now: now)
+        if lead.canDecide { group.clearing?.availability.heardLeader(of: lead.term, now: now) }
     }
 
     private var notice: NodeNotice {
@@ -231,7 +237,9 @@ extension Engine {
             schema: EntryHeader.schema,
             directoryVersion: servedDirectory?.version ?? .zero, windows: windows, sentAt: now,
             leads: groups.all.filter { $0.isLeader }.map {
-                .init(shard: $0.shard, term: $0.raft.term, commit: $0.isReady ? $0.commit : nil)
+                .init(
+                    shard: $0.shard, term: $0.raft.term, commit: $0.isReady ? $0.commit : nil,
+                    canDecide: $0.clearing.map(canDecide) ?? false)
             },
             hashes: groups.all.flatMap(\.stateHashes), links: peers.filter(\.isConnected).map(\.node),
             lackingRuns: groups.clearing
@@ -259,9 +267,7 @@ extension Engine {
             let before = leaders[lead.shard]
             leaders.learn(node, leads: lead.shard, in: lead.term)
             if before?.node != node { resendCredits(toShard: lead.shard) }
-            if let commit = lead.commit, let group = groups[lead.shard], group.raft.term == lead.term {
-                group.catchUp.heard(commit: commit, applied: group.applied, now: now)
-            }
+            measure(against: lead)
         }
         if peer.heard(notice, now: now) {
             for hash in notice.hashes { compareStates(of: hash.shard, at: hash.index) }

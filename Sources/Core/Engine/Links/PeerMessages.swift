@@ -27,12 +27,15 @@ struct NodeNotice: WireStruct, Equatable {
         var term: Term
         /// `nil` before the leader has applied the first entry of its term: then it may not know all commits.
         var commit: LogIndex?
+        /// Whether it would decide a payment now: see `ShardAvailability`.
+        var canDecide = false
 
         static let blank = Leadership(shard: .directory, term: .zero)
         mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
             try coder.field(&shard)
             try coder.field(&term)
             try coder.field(&commit)
+            try coder.field(&canDecide, "notice that a leader can decide")
         }
     }
 

@@ -107,6 +107,26 @@ extension Engine {
             Meter("suanpan_open_window", "The open settlement window.", \.windows.open.rawValue),
             Meter("suanpan_settled_window", "The last settled window; 0 = none.", \.windows.settled.rawValue),
 
+            // Availability
+            .ofShard(
+                "suanpan_shard_available_seconds_total",
+                "Time in which the shard could decide payments, as this replica has heard from its leaders."
+            ) { $1.clearing?.availability.availableSeconds },
+            .ofShard("suanpan_shard_unavailable_seconds_total", "The rest of this replica's time.") {
+                $1.clearing?.availability.unavailableSeconds(now: $0.now)
+            },
+            Meter(
+                "suanpan_shard_failed_payments_total",
+                "Payments that failed by the network's fault: the leader refused them, or blamed their bank within "
+                    + "10 s of a delay in the shard. A retry counts again.",
+                by: ["shard", "cause"]
+            ) { engine, page in
+                for shard in engine.groups.clearing {
+                    page.add(shard.availability.refused, "\(shard.shard)", "refused")
+                    page.add(shard.availability.bankBlamed, "\(shard.shard)", "bankBlamed")
+                }
+            },
+
             // Subscribers
             Meter("suanpan_subscriptions", "Open subscriptions, each to one shard.", \.subscriptionCount),
             Meter(

@@ -63,7 +63,7 @@ final class Subscriptions {
                 "\(connection.authority.summary) may not subscribe to participant \(subscription.participant)")
         }
         guard engine.phase == .running else { return refuse(.shuttingDown) }
-        guard let shard = engine.groups[subscription.shard]?.clearing, isInSync(shard, in: engine) else {
+        guard let shard = engine.groups[subscription.shard]?.clearing, hearsCommits(shard, in: engine) else {
             return refuse(
                 .unavailable, "this node cannot serve feeds of shard \(subscription.shard) now: try another replica")
         }
@@ -128,10 +128,10 @@ final class Subscriptions {
         engine.refuse(feed.reply, shard: feed.shard.shard, .unavailable, message: why)
     }
 
-    // MARK: Replicas that are not in sync
+    // MARK: Replicas that are cut off
 
     /// Whether this replica learns what is committed, so that it can notify subscribers.
-    private func isInSync(_ shard: ClearingShard, in engine: Engine) -> Bool {
+    private func hearsCommits(_ shard: ClearingShard, in engine: Engine) -> Bool {
         let group = shard.group
         guard !group.lacksState, group.raft.halted == nil, group.stuckSince == nil else { return false }
         // So all frames of a feed have one epoch.
@@ -150,7 +150,7 @@ final class Subscriptions {
     /// Runs at every heartbeat.
     func watch(in engine: Engine) {
         guard engine.linkWatch.maySuspect(engine.now) else { return }
-        for shard in engine.groups.clearing where !shard.feeds.isEmpty && !isInSync(shard, in: engine) {
+        for shard in engine.groups.clearing where !shard.feeds.isEmpty && !hearsCommits(shard, in: engine) {
             for feed in shard.feeds.all { leave(feed, "this replica has no leader: try another one", in: engine) }
         }
     }

@@ -59,9 +59,9 @@ package struct ConsoleState: Sendable {
             (name: "health", markup: top),
             (name: "controls", markup: isReadOnly ? "" : LoadButtons(running: load).markup),
             (name: "faults", markup: FaultBar(faults: snapshot?.faults ?? [], isReadOnly: isReadOnly).markup),
-            (name: "payments", markup: draw { _ in sample.payments(names) }),
-            (name: "rejections", markup: draw { _ in traffic.rejections }),
-            (name: "banks", markup: draw { _ in sample.banks(names, isReadOnly: isReadOnly) }),
+            (name: "payments", markup: draw(isStale: isStopped) { _ in sample.payments(names) }),
+            (name: "rejections", markup: draw(isStale: isStopped) { _ in traffic.rejections }),
+            (name: "banks", markup: draw(isStale: isStopped) { _ in sample.banks(names, isReadOnly: isReadOnly) }),
             (name: "events", markup: events.markup),
             (name: "map", markup: draw { MapDrawing($0, isReadOnly: isReadOnly).markup }),
             (name: "nodes", markup: draw { traffic.nodes($0.status) }),
@@ -72,20 +72,30 @@ package struct ConsoleState: Sendable {
         ]
     }
 
-    private func draw(_ part: (ClusterSnapshot) -> Markup) -> Markup {
+    /// Whether no shard decides payments. Then all that the page knows of payments, banks and positions is old.
+    private var isStopped: Bool {
+        guard let status = snapshot?.status else { return false }
+        return status.shards.allSatisfy { $0.leader == nil || status.blockedShards.contains($0.id) }
+    }
+
+    private func draw(isStale: Bool = false, _ part: (ClusterSnapshot) -> Markup) -> Markup {
         guard let snapshot else { return "" }
-        return error == nil ? part(snapshot) : "<div class='old'>\(part(snapshot))</div>"
+        return error == nil && !isStale ? part(snapshot) : "<div class='old'>\(part(snapshot))</div>"
     }
 
     private var windows: Markup {
         let known = clearing?.markup ?? ""
-        guard let clearingError else { return known }
+        guard let clearingError else {
+            return isStopped || error != nil ? "<div class='old'>\n\(known)</div>\n" : known
+        }
         return "<p>\(clearingError)</p>\n<div class='old'>\n\(known)</div>\n"
     }
 
     private var top: Markup {
         if let error { return Gauge(name: "Cluster", value: "unknown", mark: .bad, facts: ["\(error)"]).markup }
         guard let snapshot else { return "<p class='soft'>Querying the nodes…</p>" }
-        return HealthPanel(snapshot: snapshot, rate: history.acceptedPerSecond, success: traffic.successRate).markup
+        return HealthPanel(
+            snapshot: snapshot, rate: history.acceptedPerSecond, availability: traffic.availability(snapshot.status)
+        ).markup
     }
 }

@@ -8,9 +8,9 @@ struct HealthPanel {
     let snapshot: ClusterSnapshot
     /// Accepted payments per second; `nil` = not known yet.
     let rate: Double?
-    let success: Gauge
+    let availability: Gauge
 
-    var markup: Markup { "\([payments, success, health, ledgerChecks].map(\.markup))" }
+    var markup: Markup { "\([payments, availability, health, ledgerChecks].map(\.markup))" }
 
     private var status: ClusterStatus { snapshot.status }
 
@@ -31,13 +31,10 @@ struct HealthPanel {
     private var payments: Gauge {
         let running = status.nodes.count { $0.state == .running }
         let led = status.shards.count { $0.leader != nil }
-        var facts = [
+        let facts = [
             "\(running) of \(status.nodes.count) nodes running",
             "\(led) of \(status.shards.count) shards have a leader",
         ]
-        if let banks = status.banks, banks.pid == nil {
-            facts.append("the simulated banks have stopped: suanpan cluster restart banks")
-        }
         return gauge("Throughput, accepted TPS", rate.map(Readable.whole) ?? "–", nil, facts)
     }
 
@@ -57,6 +54,9 @@ struct HealthPanel {
         if status.nodes.allSatisfy({ $0.accepted == nil }) {
             return gauge(name, "unknown", .doubt, ["no node responds", audit])
         }
+        if status.health.level == .down {
+            return gauge(name, "unknown", .doubt, ["a shard that is down checks nothing, and its credits wait", audit])
+        }
         let stopped = status.nodes.filter { node in
             node.state == .stopped && !snapshot.faults.contains { $0.nodes.contains(node.id) }
         }.map { NodeID($0.id) }
@@ -65,8 +65,13 @@ struct HealthPanel {
             return gauge(
                 name, "no mismatch", nil, [hint + "suanpan cluster logs \(stopped.target)", audit])
         }
-        let facts = "replicas agree, and credits flow"
-        return gauge(name, "no mismatch", .good, [facts, audit])
+        let areCreditsLate = status.blockers?.contains {
+            [.creditsDelayed, .windowNotClosing].contains($0.reason.kind)
+        }
+        guard areCreditsLate != true else {
+            return gauge(name, "no mismatch", .doubt, ["credits between shards are late", audit])
+        }
+        return gauge(name, "no mismatch", .good, ["replicas agree, and credits flow", audit])
     }
 
     private func gauge(_ name: String, _ value: String, _ mark: Mark?, _ facts: [String]) -> Gauge {

@@ -13,13 +13,24 @@ struct ShardTable {
     var markup: Markup {
         let (waiting, underReplicated) = (status.leaderless, status.underReplicated)
         let weak = status.groups.filter { $0.leader != nil && underReplicated.contains($0.id) }
-        let problems: [Markup] = [("bad", "No leader", waiting), ("doubt", "Under-replicated", weak)]
+        let behind = Set(status.nodes.flatMap(status.shards(behindOn:))).subtracting(underReplicated)
+        let slow = status.groups.filter { behind.contains($0.id) }
+        let blocked = status.groups.filter { status.blockedShards.contains($0.id) }
+        let kinds = [
+            ("bad", "No leader", waiting), ("bad", "Blocked", blocked), ("doubt", "Under-replicated", weak),
+            ("doubt", "Catching up", slow),
+        ]
+        let problems: [Markup] =
+            kinds
             .filter { !$0.2.isEmpty }
             .map { mark, name, groups in "<span class='\(mark)'>\(name): \(groups.named).</span> " }
         let summary = problems.isEmpty ? ["Every shard has a leader, and all replicas are in sync."] : problems
+        let troubled = kinds.flatMap(\.2).reduce(into: [ClusterStatus.Group]()) {
+            if !$0.contains($1) { $0.append($1) }
+        }
         let shown =
-            status.shards.count > Self.mostShards ? Array((waiting + weak).prefix(Self.mostRows)) : status.groups
-        let hidden = waiting.count + weak.count - shown.count
+            status.shards.count > Self.mostShards ? Array(troubled.prefix(Self.mostRows)) : status.groups
+        let hidden = troubled.count - shown.count
         let more: Markup = hidden > 0 ? "<p class='soft'>\(hidden) more shards have a problem.</p>\n" : ""
         return "<p>\(summary)</p>\n\(shown.isEmpty ? "" : table(shown))\(more)"
     }

@@ -2,6 +2,7 @@ import SuanpanClearingModel
 import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanText
+import SuanpanWorkload
 
 /// What the nodes have counted lately: the outcomes of all payments, and what each node uses.
 struct Traffic: Sendable {
@@ -13,32 +14,71 @@ struct Traffic: Sendable {
     private var last: [UInt32: (time: Double, meters: NodeMeters)] = [:]
     /// Of the nodes that have responded to the last poll, and to an earlier one.
     private var uses: [UInt32: (cores: Double, residentBytes: Double, bytesPerSecond: Double)] = [:]
-    private var decided: [(time: Double, counts: [Outcome: Double])] = []
+    private var polls: [Poll] = []
+
+    /// What has happened between two polls.
+    private struct Poll {
+        let time: Double
+        /// 0 if the nodes that have responded cannot be compared with an earlier poll.
+        var seconds = 0.0
+        var decisions: [Outcome: Double] = [:]
+        var failed: [Availability.Cause: Double] = [:]
+        /// The share of the time in which each shard could decide. A replica that was cut off knows less than the
+        /// others, so the highest share counts. A shard is missing if none of its nodes has responded.
+        var available: [UInt16: Double] = [:]
+
+        mutating func add(_ now: NodeMeters, since old: NodeMeters) {
+            decisions.merge(now.decisions.growth(since: old.decisions), uniquingKeysWith: +)
+            failed.merge(now.failed.growth(since: old.failed), uniquingKeysWith: +)
+            for (shard, seconds) in now.shardSeconds {
+                let before = old.shardSeconds[shard] ?? (0, 0)
+                let (up, down) = (
+                    max(seconds.available - before.available, 0), seconds.unavailable - before.unavailable
+                )
+                if up > 0 { available[shard] = max(available[shard] ?? 0, up / (up + max(down, 0))) }
+            }
+        }
+    }
 
     mutating func add(_ all: [UInt32: NodeMeters], at time: Double) {
         last = last.filter { time - $0.value.time < Self.seconds }
-        decided.removeAll { time - $0.time >= Self.seconds }
+        polls.removeAll { time - $0.time >= Self.seconds }
         uses = [:]
+        var poll = Poll(time: time)
         for (node, now) in all {
             guard let (then, before) = last.updateValue((time, now), forKey: node), then < time else { continue }
             // A node that has started again counts from 0.
             let old = now.cpuSeconds < before.cpuSeconds ? NodeMeters("") : before
             let (cpu, bytes) = (now.cpuSeconds - old.cpuSeconds, now.writtenBytes - old.writtenBytes)
             uses[node] = (cpu / (time - then), now.residentBytes, max(bytes, 0) / (time - then))
-            decided.append((time, now.decisions.merging(old.decisions, uniquingKeysWith: -).filter { $0.value > 0 }))
+            poll.add(now, since: old)
         }
+        if all.isEmpty || !uses.isEmpty { poll.seconds = time - (polls.last?.time ?? time) }
+        polls.append(poll)
     }
 
-    private var counts: [Outcome: Double] { decided.reduce(into: [:]) { $0.merge($1.counts, uniquingKeysWith: +) } }
+    private var counts: [Outcome: Double] { polls.reduce(into: [:]) { $0.merge($1.decisions, uniquingKeysWith: +) } }
 
-    var successRate: Gauge {
-        let counts = counts
-        let (accepted, all) = (counts[.accepted] ?? 0, counts.values.reduce(0, +))
-        // Banks decline a few payments in a hundred on any day.
-        let mark: Mark? = all == 0 ? nil : accepted >= 0.9 * all ? .good : accepted >= 0.5 * all ? .doubt : .bad
-        let fact = "\(Readable.whole(accepted)) of \(Readable.whole(all)) payments accepted"
-        let value = all == 0 ? "–" : Self.percent(accepted / all)
-        return Gauge(name: "Success rate, last 30 s", value: value, mark: mark, facts: ["\(fact)"])
+    /// The lower of two shares: of the time in which the shards could decide, and of the payments that were served.
+    /// Nodes cannot count the payments that never reach a leader, so the time stands for those.
+    func availability(_ status: ClusterStatus) -> Gauge {
+        let (name, seconds) = ("Availability, last 30 s", polls.map(\.seconds).reduce(0, +))
+        guard seconds > 0 else { return Gauge(name: name, value: "–", mark: nil, facts: []) }
+        let lost = polls.flatMap { poll in status.shards.map { poll.seconds * (1 - poll.available[$0.id, default: 0]) }
+        }
+        let time = max(0, 1 - lost.reduce(0, +) / seconds / Double(status.shards.count))
+        let failed = polls.reduce(into: [Availability.Cause: Double]()) { $0.merge($1.failed, uniquingKeysWith: +) }
+        let served = max(counts.values.reduce(0, +) - failed[.bankBlamed, default: 0], 0)
+        let payments = Availability(served: UInt64(served), unserved: failed.mapValues { UInt64($0) })
+        let share = min(time, payments.share ?? 1)
+        let mark: Mark = share < 0.99 || status.health.level == .down ? .bad : share < 0.999 ? .doubt : .good
+        let causes = payments.causes.map { ": \($0)" } ?? ""
+        return Gauge(
+            name: name, value: share.percentRoundedDown, mark: mark,
+            facts: [
+                "shards could decide \(time.percentRoundedDown) of the time",
+                "\(payments.served.grouped) of \(payments.offered.grouped) payments served\(causes)",
+            ])
     }
 
     var rejections: Markup {
@@ -82,6 +122,13 @@ struct Traffic: Sendable {
     private static func size(_ bytes: Double) -> String {
         let (unit, name) = bytes >= 1e9 ? (1e9, "GB") : (1e6, "MB")
         return "\(Fixed(bytes / unit, bytes < 10 * unit ? 1 : 0)) \(name)"
+    }
+}
+
+extension Dictionary where Value == Double {
+    /// The counters that have grown, and by how much.
+    fileprivate func growth(since old: Self) -> Self {
+        merging(old.mapValues { -$0 }, uniquingKeysWith: +).filter { $0.value > 0 }
     }
 }
 

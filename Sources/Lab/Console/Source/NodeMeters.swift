@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanWorkload
 
 /// What the console takes from the metrics of a node. The counters begin with the node's process.
 package struct NodeMeters: Sendable {
@@ -7,6 +8,10 @@ package struct NodeMeters: Sendable {
     private(set) var writtenBytes = 0.0
     /// The final outcomes of payments.
     private(set) var decisions: [Outcome: Double] = [:]
+    /// The seconds in which each shard could decide payments, and those in which it could not.
+    private(set) var shardSeconds: [UInt16: (available: Double, unavailable: Double)] = [:]
+    /// The payments that have failed by the network's fault.
+    private(set) var failed: [Availability.Cause: Double] = [:]
 
     package init(_ page: String) {
         var samples: [Substring: Double] = [:]
@@ -17,6 +22,16 @@ package struct NodeMeters: Sendable {
         cpuSeconds = samples["suanpan_cpu_seconds_total"] ?? 0
         residentBytes = samples["suanpan_resident_bytes"] ?? 0
         writtenBytes = samples["suanpan_log_written_bytes_total"] ?? 0
+        let prefix = "suanpan_shard_available_seconds_total{shard=\""
+        for (name, available) in samples where name.hasPrefix(prefix) {
+            guard let shard = UInt16(name.dropFirst(prefix.count).dropLast(2)) else { continue }
+            let label = "shard=\"\(shard)\""
+            shardSeconds[shard] = (available, samples["suanpan_shard_unavailable_seconds_total{\(label)}"] ?? 0)
+            for cause in Availability.Cause.allCases {
+                let count = samples["suanpan_shard_failed_payments_total{\(label),cause=\"\(cause.rawValue)\"}"]
+                failed[cause, default: 0] += count ?? 0
+            }
+        }
         for outcome in Outcome.allCases where outcome.endsPayment {
             decisions[outcome] = samples["suanpan_decisions_total{outcome=\"\(outcome.name)\"}"]
         }

@@ -21,9 +21,10 @@ package enum BenchPage {
             return [
                 "\(run.name)", Mark.verdict(Evaluation(run).verdict.rawValue), "\(Readable.whole(rate))",
                 Bars([(rate, .blue)], to: highest).markup, "\(run.load.cpuMicrosPerTransaction.short) µs",
+                "\(run.load.availability.percent)",
             ]
         }
-        return Page.table(["case", "verdict", "throughput, TPS", "", "CPU time per payment"], rows)
+        return Page.table(["case", "verdict", "throughput, TPS", "", "CPU time per payment", "availability"], rows)
     }
 
     private static func chart(_ runs: [RunRecord]) -> Markup {

@@ -17,7 +17,7 @@ package enum BenchText {
             (["TPS", "p50 ms", "p90", "p99", "p99.9", "p99.99", "max"], latency),
             (["CPU µs", "load", "banks", "nodes", "user", "system", "machine", "other"], cpu),
             (["bytes/payment", "payments/sync", "nodes MB", "load MB"], storage),
-            (["generator", "audit", "verdict"], verdict),
+            (["generator", "availability", "safety", "service"], verdict),
         ]
         let parts = tables.map { headings, cells in
             Table(["case"] + headings, rows: runs.map { [$0.name] + cells($0) }).text
@@ -48,7 +48,11 @@ package enum BenchText {
     }
 
     private static func verdict(_ run: RunRecord) -> [String] {
-        ["\(Int(run.load.generatorBusy * 100))%", run.audit?.verdict.rawValue ?? "-", Evaluation(run).verdict.rawValue]
+        let evaluation = Evaluation(run)
+        return [
+            "\(Int(run.load.generatorBusy * 100))%", run.load.availability.percent, evaluation.safety.rawValue,
+            evaluation.service.rawValue,
+        ]
     }
 
     /// What helps to interpret the figures.
@@ -67,9 +71,7 @@ package enum BenchText {
         if stolen >= 2 { texts.append("\(stolen)% of all cores went to other guests of the host") }
         if let windows = run.windows { texts.append("\(windows.settled) windows settled in \(Int(windows.seconds)) s") }
         texts += run.load.rejected.sorted(by: <).map { "\($0.value) payments were rejected: \($0.key)" }
-        texts += run.load.refused.sorted(by: <).map { "\($0.value) payments were refused: \($0.key)" }
-        if run.load.notSent > 0 { texts.append("\(run.load.notSent) payments were not sent") }
-        if run.load.unknown > 0 { texts.append("\(run.load.unknown) payments timed out") }
+        if let unserved = run.load.unserved { texts.append(unserved) }
         // Faults break connections on purpose.
         return texts + (run.faults.isEmpty ? run.load.errors.suffix(3).map { "connection: \($0)" } : [])
     }

@@ -38,18 +38,19 @@ package struct Benchmark: Sendable {
     }
 
     /// Makes the cluster, measures, and audits. No process is left afterwards, even after an error. The files are kept
-    /// only if something is wrong.
+    /// only if safety is in doubt.
     package func run(_ scenario: Scenario) async throws -> RunRecord {
         // Stored payments are on the old nodes and on the new ones, and in the journal of the subscribers.
         let payments = (scenario.load.payments ?? 0) + 2 * UInt64(scenario.load.stored ?? 0)
         try requireSpace(payments * Self.bytesPerPayment, for: scenario.name)
         let workspace = Workspace(path: "\(root)/\(scenario.name)")
+        let scenario = try await scenario.withMeasuredRate(in: workspace, log: log)
         let testbed = try await Testbed.start(for: scenario, in: workspace)
         do {
             let run =
                 scenario.comparesCapacity
                 ? try await compareCapacity(scenario, on: testbed) : try await measure(scenario, on: testbed)
-            if [.failed, .unknown].contains(Evaluation(run).verdict) {
+            if [.failed, .unknown].contains(Evaluation(run).safety) {
                 await testbed.close()
                 log("  its files are kept in \(workspace.root) until the next run")
             } else {
@@ -77,6 +78,7 @@ package struct Benchmark: Sendable {
         }
         var last = try await measure(full, on: testbed)
         last.load.generatorLimited = last.load.generatorLimited || first.load.generatorLimited
+        last.serviceFailures += Evaluation(steps).serviceFindings.filter { $0.verdict == .failed }.map(\.sentence)
         last.before = RunRecord.Before(
             nodes: first.nodes.count, acceptedPerSecond: first.load.acceptedPerSecond,
             seconds: steps.mapChanges.reduce(0) { $0 + ($1.end ?? $1.begin) - $1.begin })
@@ -101,7 +103,7 @@ package struct Benchmark: Sendable {
         var run = try await experiment.run()
         if run.interrupted { throw LaunchError.interrupted }
         run.conditions["commit"] = commit
-        if let failure = run.deadBank?.failure { run.failures.append(failure) }
+        if let failure = run.deadBank?.failure { run.serviceFailures.append(failure) }
         if scenario.load.payments != nil { run.restartSeconds = try await cancelWhenGracefulShutdown(testbed.restart) }
         return run
     }

@@ -199,8 +199,10 @@ actor StorageRun {
         let counts = try await repeats.value
         try Task.checkCancellation()
         note("20,000 TPS beside repeats of old ids: p99, ms", beside.p99Ms)
-        let failed = beside.notSent + beside.rejectedCount + beside.refusedCount + beside.unknown
-        note("20,000 TPS beside repeats of old ids: not accepted", Double(failed))
+        let (percent, limits) = (100 * (beside.availability.share ?? 0), Evaluation.Service.self)
+        note("20,000 TPS beside repeats of old ids: availability, %", percent)
+        check(percent >= limits.availability, "availability \(beside.availability.text) beside repeats of old ids")
+        check(beside.p99WaitMs <= limits.p99 * 1_000, "p99 over \(Int(limits.p99)) s beside repeats of old ids")
         note("repeats a second", Double(counts.ended) / (1 + seconds))
         check(counts.decided == 0, "old ids were decided again")
     }

@@ -37,7 +37,7 @@ struct Basis: Sendable {
         let left = Double(survival.machinesLeft(of: replicas, cities: cities)) / Double(replicas)
         let search = survival == .nothing || survival == .both ? nil : record.search(survival.measured)
         let rate = min(whole, search.flatMap { lowEnd(of: $0, record) } ?? whole * left)
-        let served = max(1 - record.unserved, 0.01)
+        let served = max(1 - record.unintended, 0.01)
         let fullest = min(1, record.imbalance * Double(cluster.replicas) / Double(cluster.nodes))
         nodeRate = rate * served * fullest
         // Unless it is measured, a leader is assumed to work twice as much as a follower.

@@ -26,12 +26,12 @@ struct Footprint {
     /// Adds the payments of a run that has just ended.
     mutating func add(_ run: RunRecord, on testbed: Testbed) {
         let isFirst = recent.isEmpty
-        let counts = run.series.map { $0.counts.reduce(0.0) { $0 + Double($1) } }
+        let counts = run.acceptedByShard.map { Double($0) }
         // The shards had the same parts of the warm-up, and of the rejected payments, which are stored too.
         let rejected = Double(run.rejected) / Double(max(run.accepted, 1))
         let scale = (1 + Double(run.warmUpAccepted) / max(counts.reduce(0, +), 1)) * (1 + rejected)
-        for (series, count) in zip(run.series, counts) {
-            for node in testbed.topology.placements[Int(series.shard)].nodes {
+        for (placement, count) in zip(testbed.topology.placements, counts).dropFirst() {
+            for node in placement.nodes {
                 recent[node, default: 0] += count * scale
                 all[node, default: 0] += count * scale
             }

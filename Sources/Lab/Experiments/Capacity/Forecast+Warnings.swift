@@ -14,9 +14,9 @@ extension Forecast {
             texts.append("the nodes shared the CPU, so the rates after a loss are too high")
         }
         if record.mix != .clearing { texts.append("no bank authorised the payments, so they were cheap") }
-        if record.unserved >= 0.001 {
+        if record.unintended >= 0.001 {
             texts.append(
-                "the ledger rejected up to \(record.unserved.percent) of the payments, for example for lack of "
+                "the ledger rejected up to \(record.unintended.percent) of the payments, for example for lack of "
                     + "liquidity. The forecast does not count them as capacity")
         }
         guard let purchase else { return texts }

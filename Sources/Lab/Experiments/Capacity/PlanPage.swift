@@ -24,12 +24,15 @@ package enum PlanPage {
             [
                 trial.loss.name, trial.rate.rate, Readable.seconds(trial.seconds),
                 Readable.milliseconds(trial.latencyMs), Readable.milliseconds(trial.p50Ms),
-                Readable.milliseconds(trial.p99Ms), Readable.seconds(trial.nodeSeconds),
+                Readable.milliseconds(trial.p99Ms), trial.availability.text, Readable.seconds(trial.nodeSeconds),
                 Readable.seconds(trial.throttledSeconds), trial.text(record.slo),
             ]
         }
         guard !rows.isEmpty else { return "" }
-        let header = ["cluster", "TPS", "measured for", "latency", "p50", "p99", "CPU time", "throttled", "result"]
+        let header = [
+            "cluster", "TPS", "measured for", "latency", "p50", "p99", "availability", "CPU time", "throttled",
+            "result",
+        ]
         return "<h2>All trials</h2>\n\(table(header, rows))"
     }
 

@@ -15,8 +15,8 @@ extension PlanRecord {
     /// What a payment takes in the log: as measured, or as usual.
     var logBytes: Double { logBytesPerPayment ?? StorageCost.usualLog }
 
-    /// The largest `Trial.unserved` of the trials that passed.
-    var unserved: Double { trials.filter { $0.verdict(slo) == .valid }.map(\.unserved).max() ?? 0 }
+    /// The largest `Trial.unintended` of the trials that passed.
+    var unintended: Double { trials.filter { $0.verdict(slo) == .valid }.map(\.unintended).max() ?? 0 }
 
     /// The highest reference rate, divided by the lowest. 1 = they differ by at most 10%, which is no more than usual.
     var noise: Double {

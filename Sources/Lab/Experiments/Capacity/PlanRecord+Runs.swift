@@ -16,10 +16,8 @@ extension Trial {
         let steady = tenths.count { (slo.quantile < 0.99 ? $0.p50Ms : $0.p99Ms) <= slo.milliseconds }
         shareWithinSLO = Double(steady) / Double(max(tenths.count, 1))
         let due = Double(max(load.sent + load.notSent, 1))
-        refused = Double(load.refusedCount + load.notSent) / due
-        unknown = Double(load.unknown) / due
         late = Double(load.late) / due
-        (timedOut, unserved) = (load.timedOut, load.unserved)
+        (availability, unintended) = (load.availability, load.unintended)
         // A short pause at the very end says nothing about the trial.
         inFlight = Double(tenths.suffix(10).map(\.inFlight).median ?? 0)
         growthPerSecond = tenths.growthPerSecond
@@ -31,38 +29,31 @@ extension Trial {
 
 /// Rejections are quick. Those that the mix does not intend must not make a cluster look good.
 extension LoadResult {
-    var timedOut: Double { share { (Outcome.debtorTimeout ... .creditorOffline).contains($0) } }
-
-    var unserved: Double {
+    /// The share of the payments that were served with such a rejection.
+    fileprivate var unintended: Double {
         let invalid: [Outcome] = [.creditorUnknown, .amountZero, .currencyNotAccepted]
-        return max(0, share { !invalid.contains($0) && !Outcome.declineReasons.contains($0) } - timedOut)
-    }
-
-    private func share(of counts: (Outcome) -> Bool) -> Double {
-        Double(Outcome.allCases.filter(counts).reduce(0) { $0 + rejected[$1.name, default: 0] }) / Double(max(sent, 1))
+        let others = Outcome.allCases.filter {
+            !invalid.contains($0) && !Outcome.declineReasons.contains($0) && !$0.blamesBank
+        }
+        return Double(others.reduce(0) { $0 + rejected[$1.name, default: 0] }) / Double(max(sent, 1))
     }
 }
 
 extension RunRecord {
-    /// The first second after a moment that meets the SLO. More than 15% of rejections show banks that are offline.
+    /// The first second after a moment that meets the SLO.
     func steadySecond(after moment: Double, _ slo: ServiceLevelObjective) -> (begin: Double, end: Double)? {
-        let strict = tenths.map { tenth in
-            var tenth = tenth
-            tenth.slow += tenth.rejected - min(tenth.rejected, (tenth.accepted + tenth.rejected) * 15 / 100)
-            return tenth
-        }
-        return strict.steadySecond(after: moment, late: 1 - slo.quantile)
+        tenths.steadySecond(after: moment, late: 1 - slo.quantile)
     }
 }
 
 extension PlanRecord.Outage {
     /// - Parameter run: with one fault that stays.
     package init(_ run: RunRecord, loss: Trial.Loss) {
-        let outages = run.faults.flatMap(\.shards).filter(\.hadPayments).map(\.milliseconds)
+        let outages = run.outages.filter(run.faults.contains(ownerOf:))
         let begin = run.faults.first?.begin ?? .infinity
         self.init(
             loss: loss, rate: Double(run.rate),
-            seconds: outages.contains(nil) ? nil : (outages.compactMap { $0 }.max() ?? 0) / 1_000,
+            seconds: outages.allSatisfy(\.isOver) ? outages.map(\.seconds).max() ?? 0 : nil,
             latePayments: run.tenths.filter { $0.end > begin }.reduce(0) { $0 + $1.overdue })
     }
 }

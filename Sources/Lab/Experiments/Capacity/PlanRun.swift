@@ -137,7 +137,8 @@ package final class PlanRun {
             keep(trial)
             search.observe(trial)
             let latency = Readable.milliseconds(trial.latencyMs)
-            stage.log("    latency \(latency), \(trial.text(slo)); \(timeLeft)")
+            stage.log("    latency \(latency), availability \(trial.availability.text)")
+            stage.log("    \(trial.text(slo)); \(timeLeft)")
         }
     }
 

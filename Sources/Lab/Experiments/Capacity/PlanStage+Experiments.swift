@@ -33,7 +33,7 @@ extension PlanStage {
         experiment.scenario.load.payments = 1_000
         experiment.isOver = { $0.tenths.last?.end ?? 0 > seconds + 60 }
         let load = try await run(experiment).load
-        return load.acceptedInTime == 0 ? 0 : load.decidedPerSecond * (1 - min(load.timedOut, 0.99))
+        return load.acceptedInTime == 0 ? 0 : max(load.servedPerSecond, load.decidedPerSecond / 100)
     }
 
     /// Returns `nil` if the load generator could not send so much.
@@ -53,7 +53,7 @@ extension PlanStage {
         var experiment = try await experiment(at: rate, seconds: 35, slo, warmsUp: false, losing: loss)
         experiment.isOver = { run in
             // A shard with few payments may still be unavailable when the others are steady.
-            guard let fault = run.faults.first, PlanRecord.Outage(run, loss: loss).seconds != nil else { return false }
+            guard let fault = run.faults.first, run.outages.allSatisfy(\.isOver) else { return false }
             return run.steadySecond(after: fault.begin, slo) != nil
         }
         self.loss = loss
@@ -82,7 +82,7 @@ extension PlanStage {
             scenario.steps = [.init(1, .at(scenario.load.steady), try await powerOff(loss), seconds: seconds)]
         }
         var experiment = Experiment(scenario, on: testbed)
-        (experiment.stopsTestbed, experiment.heals, experiment.recordsShards) = (false, false, true)
+        (experiment.stopsTestbed, experiment.heals) = (false, false)
         experiment.lateLimitMs = slo?.milliseconds
         experiment.isWarm = \.isSteady
         return experiment

@@ -38,9 +38,9 @@ extension Trial {
 
     /// Which part of the SLO the trial did not keep. `nil` = it kept all of it.
     private func miss(of slo: ServiceLevelObjective) -> String? {
-        let errors = refused + unknown + timedOut
+        let errors = Double(availability.offered - availability.served) / Double(max(availability.offered, 1))
         if inFlight > slo.mostInFlight(at: rate) { return "\(inFlight.rate) payments were in flight" }
-        if errors > slo.errors { return "\(errors.percent) refused or timed out" }
+        if errors > slo.errors { return "\(errors.percent) not served" }
         if decidedPerSecond < 0.99 * rate { return "only \((decidedPerSecond / rate).percent) decided" }
         if latencyMs > slo.milliseconds { return "too slow" }
         if growthPerSecond >= 0.001 * rate { return "the backlog kept growing" }

@@ -1,3 +1,5 @@
+import SuanpanWorkload
+
 /// What one trial has measured: a load at a fixed rate, on a cluster in a known state.
 ///
 /// The runner fills it. Whether the trial passes, and which one comes next, is decided from it alone.
@@ -22,14 +24,10 @@ package struct Trial: Codable, Hashable, Sendable {
     package var p99Ms = 0.0
     /// The part of the time in which the latency was within the SLO.
     package var shareWithinSLO = 0.0
-    /// Parts of all payments: refused because of overload, and without a known outcome.
-    package var refused = 0.0
-    package var unknown = 0.0
-    /// The part that the ledger rejected because a bank got its authorisation request too late, or was offline.
-    package var timedOut = 0.0
-    /// The part that it rejected for a reason that the mix does not intend, such as a lack of liquidity. This is no
-    /// error of the SLO, but it is less work than a payment.
-    package var unserved = 0.0
+    package var availability = Availability()
+    /// The part that the ledger rejected for a reason that the mix does not intend, such as a lack of liquidity. This is
+    /// no error of the SLO, but it is less work than a payment.
+    package var unintended = 0.0
     /// Payments in flight at the end, and by how many a second their number grew.
     package var inFlight = 0.0
     package var growthPerSecond = 0.0
@@ -48,7 +46,7 @@ package struct Trial: Codable, Hashable, Sendable {
     }
 }
 
-/// The service level objective (SLO): `p99=20ms`, and how many payments may be refused or stay unknown.
+/// The service level objective (SLO): `p99=20ms`, and how many payments may be left unserved.
 package struct ServiceLevelObjective: Codable, Hashable, Sendable {
     /// For example 0.99.
     package var quantile: Double

@@ -22,6 +22,8 @@ package struct ChaosRun: Sendable {
     package var keeps = Set(Verdict.allCases).subtracting([.valid])
     /// Gets a line for every second, and for every fault that begins or ends.
     package var log: Testbed.Log = { _ in }
+    /// See `RunRecord.ignoresTimes`.
+    package var ignoresTimes = false
     private let scenario: Scenario
 
     /// - Parameter directory: with `nil`, time and name of the run make one.
@@ -46,6 +48,7 @@ package struct ChaosRun: Sendable {
         // This removes only an empty directory.
         defer { rmdir(directory) }
         let (own, log) = (Workspace(path: "\(directory)/cluster"), log)
+        let scenario = try await scenario.withMeasuredRate(in: scenario.cluster == nil ? existing : own, log: log)
         if let shape = scenario.cluster { log("making a cluster of \(shape.nodes) nodes in \(own.root)") }
         let testbed =
             scenario.cluster == nil
@@ -57,6 +60,7 @@ package struct ChaosRun: Sendable {
         do {
             log(LoadInterval.heading)
             var record = try await experiment.run()
+            record.ignoresTimes = ignoresTimes
             let verdict = try write(&record, flag: testbed.isOwn ? "" : existing.flag)
             // That a run was interrupted is no reason to keep it.
             let isKept = keeps.contains(record.interrupted && verdict != .failed ? .valid : verdict)

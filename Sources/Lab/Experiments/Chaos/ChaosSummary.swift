@@ -5,12 +5,15 @@ import SuanpanText
 /// What many runs have shown together: the result of `suanpan chaos run --count`.
 package struct ChaosSummary: Sendable {
     package struct Run: Encodable, Sendable {
-        private enum CodingKeys: CodingKey { case seed, verdict, reasons, directory }
+        private enum CodingKeys: CodingKey { case seed, verdict, safety, service, availability, reasons, directory }
 
         /// `nil` = the schedule was not drawn.
         package let seed: UInt64?
         package let verdict: Verdict
-        /// Why the run is not valid, and its idle faults.
+        let safety, service: Verdict
+        /// From 0 to 1.
+        let availability: Double?
+        /// Why the run is not valid, and remarks.
         package let reasons: [String]
         /// The directory of the run.
         package let directory: String
@@ -27,7 +30,8 @@ package struct ChaosSummary: Sendable {
         let seed = evaluation.run.seed
         runs.append(
             Run(
-                seed: seed, verdict: evaluation.verdict, reasons: evaluation.reasons,
+                seed: seed, verdict: evaluation.verdict, safety: evaluation.safety, service: evaluation.service,
+                availability: evaluation.run.load.availability.share, reasons: evaluation.reasons,
                 directory: directory, name: seed.map { "seed \($0)" } ?? "run \(runs.count + 1)", rows: evaluation.rows)
         )
     }
@@ -37,7 +41,7 @@ package struct ChaosSummary: Sendable {
 
     /// The summary for people. A line has fewer than 80 columns, unless a path alone is longer.
     package var text: String {
-        let parts = [counts, faultTable, rates, ineffectiveFaults, problems]
+        let parts = [counts, faultTable, rates, faultsWithoutEvidence, problems]
         return parts.filter { !$0.isEmpty }.joined(separator: "\n").wrapped(columns: 80)
     }
 
@@ -60,12 +64,12 @@ package struct ChaosSummary: Sendable {
     private var faultTable: String {
         guard !kinds.isEmpty else { return "" }
         let headings = [
-            ["", "with", "no", "", "median", "95%:", "", "longest"],
-            ["fault", "effect", "effect", "shards", "outage", "from", "to", "outage"],
+            ["", "", "no", "stopped", "median", "95%:", "", "longest"],
+            ["fault", "count", "evidence", "shards", "outage", "from", "to", "outage"],
         ]
         let cells = kinds.map { kind, rows -> [String] in
             let outages = Evaluation.Outages(rows.map(\.figures.values))
-            let counts = [rows.count(where: \.isEffective), rows.count(where: \.isIneffective), outages.values.count]
+            let counts = [rows.count(where: \.isInjected), rows.count(where: \.lacksEvidence), outages.values.count]
             let times = [outages.median, outages.medianInterval?.lowerBound, outages.medianInterval?.upperBound]
             return [kind.rawValue] + counts.map(\.grouped)
                 + (times + [outages.longest]).map { $0.map(Readable.milliseconds) ?? "-" }
@@ -90,19 +94,19 @@ package struct ChaosSummary: Sendable {
         }.joined()
     }
 
-    /// The number of effective faults in valid runs. `nil` if a run with such a fault has failed.
+    /// The number of injected faults in valid runs. `nil` if a run with such a fault has failed.
     private func flawless(_ kind: Fault.Kind) -> Int? {
         func count(_ verdict: Verdict) -> Int {
-            runs.filter { $0.verdict == verdict }.flatMap(\.rows).count { $0.kind == kind && $0.isEffective }
+            runs.filter { $0.verdict == verdict }.flatMap(\.rows).count { $0.kind == kind && $0.isInjected }
         }
         return count(.failed) > 0 ? nil : count(.valid)
     }
 
-    private var ineffectiveFaults: String {
+    private var faultsWithoutEvidence: String {
         let names = runs.flatMap { run in
-            run.rows.filter(\.isIneffective).map { "  \(run.name), fault \($0.number): \($0.text)\n" }
+            run.rows.filter(\.lacksEvidence).map { "  \(run.name), fault \($0.number): \($0.text)\n" }
         }
-        return names.isEmpty ? "" : "Faults that affected no payments:\n\(names.joined())"
+        return names.isEmpty ? "" : "Faults that left no evidence:\n\(names.joined())"
     }
 
     /// The runs that are not valid, the worst first.

@@ -3,7 +3,7 @@ extension Evaluation {
     ///
     /// The shards of one fault fail together. So the number of faults decides how much is known, not that of shards.
     struct Outages: Sendable {
-        /// In milliseconds, the shortest first. Infinity = the shard accepted nothing until the load ended.
+        /// In milliseconds, the shortest first. Infinity = the shard served nothing until the load ended.
         let values: [Double]
         private let faults: Int
 

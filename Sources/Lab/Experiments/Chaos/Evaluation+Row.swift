@@ -1,17 +1,10 @@
 import SuanpanFaults
+import SuanpanText
+import SuanpanWorkload
 
 extension Evaluation {
     /// What one fault has done to the payments.
     package struct Row: Sendable {
-        /// Whether the fault has tested anything.
-        package enum Effect: Hashable, Sendable {
-            /// The fault was there, and at least one payment was in flight to a shard that it could affect.
-            case effective
-            case ineffective(why: String)
-            case notInjected(why: String)
-        }
-
-        package let effect: Effect
         /// Payments that were late after the fault, and after its end, each time until the next steady second. If
         /// faults overlap, nobody knows which of them made a payment late. Then it counts for each of them.
         package let late: UInt64
@@ -20,27 +13,25 @@ extension Evaluation {
         let figures: Outages
         /// The indices of the tenths with these late payments.
         let lateTenths: Set<Int>
-        /// `nil` if the fault was ineffective.
+        /// The longest outage of each shard, among those that overlap the fault or its healing.
+        let shardOutages: [Outage]
+        /// `nil` if the fault was not injected.
         private let recovery: SteadyState.Recovery?
-        /// `nil` if the fault was ineffective, or did not end.
+        /// `nil` if the fault was not injected, or did not end.
         private let recoveryAfterHealing: SteadyState.Recovery?
 
-        init(_ fault: RunRecord.Fault, _ steady: SteadyState) {
-            let effect = Self.effect(of: fault)
-            let affected = effect == .effective ? Self.affected(fault) : []
-            let figures = Outages([affected.map { $0.milliseconds ?? Double.infinity }])
-            let back = fault.begin + (figures.longest ?? 0) / 1_000
+        init(_ fault: RunRecord.Fault, _ outages: [Outage], _ steady: SteadyState) {
+            shardOutages = Dictionary(grouping: outages.filter(fault.owns), by: \.shard).sorted { $0.key < $1.key }
+                .compactMap { $0.value.max { $0.milliseconds < $1.milliseconds } }
             func recover(from moment: Double?) -> SteadyState.Recovery? {
-                guard let moment, !affected.isEmpty else { return nil }
-                return steady.recovery(after: moment, back: back)
+                fault.failure == nil ? moment.map(steady.recovery) : nil
             }
             let (recovery, recoveryAfterHealing) = (recover(from: fault.begin), recover(from: fault.end))
             let positions = [recovery, recoveryAfterHealing].compactMap { $0 }.flatMap { Array($0.tenths) }
             let lateTenths = Set(positions.filter { steady.late(in: $0) > 0 })
 
             self.fault = fault
-            self.effect = effect
-            self.figures = figures
+            figures = Outages([shardOutages.map(\.milliseconds)])
             self.recovery = recovery
             self.recoveryAfterHealing = recoveryAfterHealing
             self.lateTenths = lateTenths
@@ -51,33 +42,24 @@ extension Evaluation {
         package var number: Int { fault.number }
         package var kind: Fault.Kind { fault.kind }
         package var text: String { fault.text }
-        package var isEffective: Bool { effect == .effective }
-        var isIneffective: Bool { if case .ineffective = effect { true } else { false } }
-
-        /// How long each affected shard accepted nothing, in milliseconds, the shortest first. `silentShards` are not
-        /// among them.
+        /// Whether there is evidence that the fault was there. It need not have done any harm.
+        package var isInjected: Bool { fault.failure == nil && !fault.evidence.isEmpty }
+        /// Whether the run has injected the fault, and nothing shows that it has reached its target.
+        var lacksEvidence: Bool { fault.failure == nil && fault.evidence.isEmpty }
+        /// The lengths of the outages, in milliseconds, the shortest first. `silentShards` are not among them.
         package var outages: [Double] { figures.values.filter(\.isFinite) }
-        /// The affected shards that accepted nothing until the load ended.
-        package var silentShards: [UInt16] {
-            isEffective ? Self.affected(fault).filter { $0.milliseconds == nil }.map(\.shard) : []
-        }
-        /// Seconds from the fault to the next steady second. `nil` if there was none, or if the fault was ineffective.
+        /// The shards that served nothing until the load ended.
+        package var silentShards: [UInt16] { shardOutages.filter { !$0.isOver }.map(\.shard) }
+        /// Seconds from the fault to the next steady second. `nil` if there was none, or the fault was not injected.
         package var recoveryTime: Double? { recovery?.seconds }
         /// The same from the end of the fault.
         package var recoveryTimeAfterHealing: Double? { recoveryAfterHealing?.seconds }
         /// Whether payments were disturbed from the end of the fault until the load ended.
         var neverRecoversAfterHealing: Bool { recoveryAfterHealing != nil && recoveryTimeAfterHealing == nil }
-
-        /// The shards to which payments were in flight.
-        private static func affected(_ fault: RunRecord.Fault) -> [RunRecord.Outage] {
-            fault.shards.filter(\.hadPayments)
-        }
-
-        private static func effect(of fault: RunRecord.Fault) -> Effect {
-            if let failure = fault.failure { return .notInjected(why: failure) }
-            if fault.evidence.isEmpty { return .ineffective(why: "there is no evidence of it") }
-            if fault.shards.isEmpty { return .ineffective(why: "no shard was exposed to it") }
-            return affected(fault).isEmpty ? .ineffective(why: "its shards had no payments in flight") : .effective
-        }
     }
+}
+
+extension Outage {
+    /// Infinity if it has not ended.
+    var milliseconds: Double { isOver ? (seconds * 1_000).rounded(places: 1) : .infinity }
 }

@@ -20,14 +20,17 @@ extension Evaluation {
         init(_ run: RunRecord) {
             let tenths = run.tenths
             self.tenths = tenths
-            begins = tenths.indices.filter { tenths[$0...].prefix(10).isSteadySecond(limit: run.lateLimitMs) }
+            // The 95% of a steady second do not show every outage: one of 24 shards has less than 5% of the payments.
+            let outages = run.outages.filter { $0.milliseconds > run.lateLimitMs }
+            begins = tenths.indices.filter { first in
+                tenths[first...].prefix(10).isSteadySecond(limit: run.lateLimitMs)
+                    && !outages.contains { $0.end >= tenths[first].end && $0.begin < tenths[first + 9].end }
+            }
         }
 
-        /// - Parameter back: when the last affected shard accepted payments again. No steady second begins before that.
-        ///   The 95% alone do not ensure it: one of 24 shards has less than 5% of the payments.
-        func recovery(after moment: Double, back: Double) -> Recovery {
+        func recovery(after moment: Double) -> Recovery {
             let first = tenths.firstIndex { $0.end > moment } ?? tenths.count
-            let steady = begins.first { tenths[$0].end > max(moment, back) }
+            let steady = begins.first { tenths[$0].end > moment }
             return Recovery(
                 tenths: first..<(steady ?? tenths.count),
                 seconds: steady.map { position in
@@ -38,10 +41,6 @@ extension Evaluation {
 
         func late(in tenth: Int) -> UInt64 { tenths[tenth].overdue }
 
-        func hasAccepted(before moment: Double) -> Bool {
-            tenths.contains { $0.end <= moment + 0.05 && $0.accepted > 0 }
-        }
-
         /// Whether a whole steady second lies before this moment.
         func isSteady(before moment: Double) -> Bool { begins.contains { tenths[$0 + 9].end <= moment + 0.05 } }
     }
@@ -49,10 +48,10 @@ extension Evaluation {
 
 extension Collection where Element == LoadInterval {
     /// Whether these tenths are a steady second: each has a p99 within the limit, in milliseconds, and at least 95% of
-    /// what was due in the second was decided.
+    /// what was due in the second was served.
     package func isSteadySecond(limit: Double) -> Bool {
         let due = reduce(0) { $0 + $1.offered }
-        let decided = reduce(0) { $0 + $1.accepted + $1.rejected }
-        return count == 10 && due > 0 && decided * 100 >= due * 95 && allSatisfy { $0.p99Ms <= limit }
+        let served = reduce(0) { $0 + $1.served }
+        return count == 10 && due > 0 && served * 100 >= due * 95 && allSatisfy { $0.p99Ms <= limit }
     }
 }

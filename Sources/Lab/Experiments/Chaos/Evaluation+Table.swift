@@ -8,7 +8,7 @@ extension Evaluation {
     var faultTable: String {
         guard !rows.isEmpty else { return "no faults\n" }
         let headings = [
-            ["", "", "affected", "median", "longest", "recovery", "late"],
+            ["", "", "stopped", "median", "longest", "recovery", "late"],
             ["#", "fault", "shards", "outage", "outage", "time", "payments"],
         ]
         func table(_ cells: [[String]]) -> String { Table(rows: headings + cells, right: [0, 2, 3, 4, 5, 6]).text }
@@ -28,23 +28,19 @@ extension Evaluation {
 }
 
 extension Evaluation.Row {
-    /// Affected shards, median and longest outage, recovery time, and late payments.
+    /// Shards with an outage, median and longest outage, recovery time, and late payments.
     var cells: [String] {
-        switch effect {
-        case .notInjected: return ["-", "-", "-", "-", "-"]
-        case .ineffective: return ["NONE", "-", "-", "-", "0"]
-        case .effective:
-            let outages = [figures.median, figures.longest].map { Readable.milliseconds($0 ?? 0) }
-            return ["\(figures.values.count)"] + outages + [Readable.seconds(recoveryTime ?? .infinity), late.grouped]
-        }
+        guard fault.failure == nil else { return ["-", "-", "-", "-", "-"] }
+        let outages = [figures.median, figures.longest].map { $0.map(Readable.milliseconds) ?? "-" }
+        return ["\(figures.values.count)"] + outages + [Readable.seconds(recoveryTime ?? .infinity), late.grouped]
     }
 
     /// What else a person must know about the fault.
     var notes: [String] {
-        if case .notInjected = effect { return [] }
-        var notes: [String] = []
+        guard fault.failure == nil else { return [] }
+        var notes = lacksEvidence ? ["left no evidence"] : []
         let silent = silentShards.map { ShardID($0) }
-        if !silent.isEmpty { notes.append("nothing accepted afterwards in \(silent.named)") }
+        if !silent.isEmpty { notes.append("nothing served afterwards in \(silent.named)") }
         if kind.part == .map {
             notes += fault.end.map { fault.evidence + ["took \(Fixed($0 - fault.begin, 1)) s"] } ?? ["did not finish"]
         } else if fault.end == nil {

@@ -1,5 +1,8 @@
 import SuanpanClearingModel
+import SuanpanLocalCluster
+import SuanpanReports
 import SuanpanText
+import SuanpanWorkload
 
 extension Evaluation {
     /// What a person reads after the run. A line has fewer than 80 columns, unless a command or a path alone is longer.
@@ -12,6 +15,12 @@ extension Evaluation {
         if run.load.unknown > 0 {
             facts.append(["", "\(run.load.unknown.grouped) of them were in doubt at first, and were queried again"])
         }
+        facts.append(["availability", run.load.availability.text])
+        facts.append(["latency", latency])
+        facts += outageLines.enumerated().map { [$0 == 0 ? "outage" : "", $1] }
+        facts.append([
+            "", "waits under \(Readable.milliseconds(run.outageResolution * 1_000)) may be usual here, and left out",
+        ])
         facts += zip(["gateways", ""], run.gateways?.lines ?? []).map { [$0, $1] }
         let parts = BookCheck.Part.allCases.map { (name: $0.rawValue, count: run.mainPath.counts[$0] ?? 0) }
         let lists = [
@@ -19,15 +28,23 @@ extension Evaluation {
             ["unchecked", parts.filter { $0.count == 0 }.map { "\($0.name)s" }.joined(separator: ", ")],
         ]
         facts += [["audit", checked]] + lists.filter { !$0[1].isEmpty }
-        facts += [["verdict", verdict.rawValue]] + reasons.map { ["", $0] }
+        facts += [["safety", safety.rawValue]] + safetyFindings.map { ["", $0.sentence] }
         if let lastingOutage = run.lastingOutage, run.scenario.mayStop {
             facts.append(["", "the cluster did not recover, which the scenario allows: \(lastingOutage)"])
         }
+        facts += [["service", service.rawValue]] + (serviceFindings.map(\.sentence) + unjudged).map { ["", $0] }
         if verdict != .valid { facts.append(["rerun", repetition(of: directory) + flag]) }
         facts += [
             ["report", "\(directory)/report.html".shellWord],
             ["evaluate", "suanpan chaos check \(directory.shellWord)"],
         ]
+        // A command stays in one line, so that it can be pasted.
+        facts = facts.flatMap { fact -> [[String]] in
+            guard !["rerun", "report", "evaluate"].contains(fact[0]) else { return [fact] }
+            return fact[1].split(separator: " ").map(String.init).wrapped(indent: "  ", columns: 66).enumerated().map {
+                [$0 == 0 ? fact[0] : "", $1]
+            }
+        }
         let heading = Self.lines(title, width: 79).joined(separator: "\n") + "\n"
         return [heading, faultTable, overlap.map { "\($0)\n" }, Table(rows: facts).text].compactMap { $0 }.joined(
             separator: "\n"
@@ -46,6 +63,36 @@ extension Evaluation {
         parts.append("\(before)\(last.count.counted("node"))\(spread), \(run.shards.counted("shard"))")
         parts.append("\(run.rate.grouped) TPS for \(seconds) s")
         return parts.joined(separator: " · ")
+    }
+
+    private var latency: String {
+        let times = [run.load.p50Ms, run.load.p99Ms, run.load.p99WaitMs].map(Readable.milliseconds)
+        let unknown = run.load.p99WaitMs > run.load.p99Ms && run.load.unknown > 0
+        return "p50 \(times[0]), p99 \(times[1])" + (unknown ? ", or \(times[2]) with those without an outcome" : "")
+    }
+
+    /// The longest outage, and the longest one that belongs to no fault.
+    var outageLines: [String] {
+        guard let longest = longestOutage else { return ["none"] }
+        let unowned = run.outages.filter { !run.faults.contains(ownerOf: $0) }.max { $0.seconds < $1.seconds }
+        return [longest, unowned == longest ? nil : unowned].compactMap { $0 }.map { outage in
+            let owners = run.faults.filter { $0.owns(outage) }.map { "\($0.number)" }
+            let cause = owners.isEmpty ? "without a fault" : "with fault \(owners.joined(separator: ", "))"
+            let length = (outage.isOver ? "" : "over ") + Readable.milliseconds(outage.seconds * 1_000)
+            return "\(length) \(cause): shard \(outage.shard), from \(Readable.seconds(outage.begin))"
+        }
+    }
+
+    /// What the verdict on the service leaves out.
+    var unjudged: [String] {
+        let shards = Set(run.withoutQuorum.map(\.of)).sorted().map { ShardID(UInt16($0)) }
+        var texts = run.ignoresTimes ? ["no time is judged, because of --unlimited"] : []
+        if run.isMeantToOverload {
+            texts.append("only 'expect' judges a load that is meant to be too high")
+        } else if !shards.isEmpty {
+            texts.append("only 'expect' judges the time in which faults left \(shards.named) no quorum")
+        }
+        return texts
     }
 
     /// How the payments ended.
@@ -77,16 +124,17 @@ extension Evaluation {
         return "Faults \(numbers) overlap: late payments of that time count for each of them."
     }
 
-    /// The command that runs the same again, but without the faults that tested nothing, and at a rate that the load
-    /// generator can keep.
+    /// The command that runs the same again, but without the faults that tested nothing, and at a rate that the
+    /// machine carries.
     private func repetition(of directory: String) -> String {
         // If the run was interrupted, some faults had no time to take effect. So keep them all.
-        let useless = run.interrupted ? [] : rows.filter { !$0.isEffective }.map { "\($0.number)" }
+        let useless = run.interrupted ? [] : rows.filter { !$0.isInjected }.map { "\($0.number)" }
         // A run without any fault would test nothing either.
         let isSome = !useless.isEmpty && useless.count < rows.count
+        let isTooFast = service == .inconclusive && (run.load.generatorLimited || run.baselineFlaw != nil)
         return "suanpan chaos run \("\(directory)/scenario.yaml".shellWord)"
             + (isSome ? " --without \(useless.joined(separator: ","))" : "")
-            + (run.load.generatorLimited ? " --rate \(max(1, run.rate / 2))" : "")
+            + (isTooFast ? " --rate \(run.lowerRate)" : "")
     }
 
     /// Breaks a text into lines with at most so many columns. Words that are longer than a line are cut.

@@ -1,27 +1,40 @@
+import SuanpanWorkload
+
 /// What a run has shown. It follows from the `RunRecord` alone, so a kept run can be evaluated again.
 ///
 /// ```
-/// RunRecord ──▶ rows: what each fault did ──▶ findings: why the run is not valid ──▶ verdict: the worst of them
+/// RunRecord ──▶ rows: what each fault did ──▶ findings on safety and on service ──▶ two verdicts, and the worse one
 /// ```
 package struct Evaluation: Sendable {
     /// One for each fault, in the order of the record.
     package let rows: [Row]
 
     let run: RunRecord
-    /// Why the run is not valid, the worst first.
-    let findings: [Finding]
+    /// The worst first.
+    let safetyFindings: [Finding]
+    let serviceFindings: [Finding]
 
     package init(_ run: RunRecord) {
         let steady = SteadyState(run)
-        let rows = run.faults.map { Row($0, steady) }
+        let rows = run.faults.map { Row($0, run.outages, steady) }
         self.run = run
         self.rows = rows
-        findings = Finding.all(run, rows, steady)
+        safetyFindings = Safety.findings(run, rows)
+        serviceFindings = Service(run: run, rows: rows, steady: steady).findings
     }
 
-    package var verdict: Verdict { findings.first?.verdict ?? .valid }
-    /// Why the run is not valid, the worst first, and its idle faults. Each is one line.
+    /// Whether the money is right, and the cluster was whole again in the end.
+    package var safety: Verdict { safetyFindings.first?.verdict ?? .valid }
+    /// Whether the payers were served meanwhile.
+    package var service: Verdict { serviceFindings.first?.verdict ?? .valid }
+    package var verdict: Verdict { .worst(of: [safety, service]) }
+    /// `safety valid, service failed`
+    package var verdicts: String { "safety \(safety.rawValue), service \(service.rawValue)" }
+    var findings: [Finding] { Finding.merged(safetyFindings + serviceFindings) }
+    /// Why the run is not valid, the worst first, and remarks. Each is one line.
     package var reasons: [String] { findings.map(\.sentence) }
+    /// Of all shards and the whole run, whether it belongs to a fault or not.
+    package var longestOutage: Outage? { run.outages.max { $0.seconds < $1.seconds } }
 }
 
 extension Evaluation {
@@ -30,13 +43,17 @@ extension Evaluation {
         struct Fault: Encodable {
             let number: Int
             let text: String
-            let effective: Bool
+            let injected: Bool
             let outagesMs: [Double]
             let recoverySeconds, recoveryAfterHealingSeconds: Double?
             let late: UInt64
         }
 
-        let verdict: Verdict
+        let verdict, safety, service: Verdict
+        /// From 0 to 1.
+        let availability: Double?
+        let unserved: [Availability.Cause: UInt64]
+        let p99Ms, longestOutageMs: Double
         let reasons: [String]
         let directory: String
         let seed: UInt64?
@@ -50,12 +67,15 @@ extension Evaluation {
     package func result(in directory: String) -> Result {
         let faults = rows.map { row in
             Result.Fault(
-                number: row.number, text: row.text, effective: row.isEffective, outagesMs: row.outages,
+                number: row.number, text: row.text, injected: row.isInjected, outagesMs: row.outages,
                 recoverySeconds: row.recoveryTime, recoveryAfterHealingSeconds: row.recoveryTimeAfterHealing,
                 late: row.late)
         }
         return Result(
-            verdict: verdict, reasons: reasons, directory: directory, seed: run.seed, sent: run.load.sent,
+            verdict: verdict, safety: safety, service: service, availability: run.load.availability.share,
+            unserved: run.load.availability.unserved, p99Ms: run.load.p99WaitMs,
+            longestOutageMs: (longestOutage?.seconds ?? 0) * 1_000, reasons: reasons, directory: directory,
+            seed: run.seed, sent: run.load.sent,
             accepted: run.accepted, rejected: run.rejected, refused: run.refused, unknown: run.unknown,
             lost: run.lost, duplicated: run.audit?.duplicated, faults: faults, gateways: run.gateways,
             mainPath: run.mainPath)

@@ -6,47 +6,35 @@ extension ReportPage {
     static func details(_ row: Evaluation.Row, _ run: RunRecord, room: Int) -> Markup {
         let text: Markup = "\(Page.paragraphs(facts(row)))"
         let rest = room - text.size
-        let drawing = acceptances(around: row.fault, run, room: rest * 3 / 4)
+        let drawing = outageChart(row, run, room: rest * 3 / 4)
         return "\(text)\(drawing)\(logs(around: row.fault, run, room: rest - drawing.size))"
     }
 
     private static func facts(_ row: Evaluation.Row) -> [String] {
-        if case .notInjected(let why) = row.effect { return ["The fault was not injected: \(why)."] }
+        if let why = row.fault.failure { return ["The fault was not injected: \(why)."] }
         let fault = row.fault
         let end = fault.end.map { "ended at \(Readable.seconds($0))" } ?? "never ended"
         var times = "Began at \(Readable.seconds(fault.begin)), \(end)"
         if let caughtUp = fault.caughtUp { times += "; the nodes had caught up at \(Readable.seconds(caughtUp))" }
         var facts = ["\(times)."] + row.notes.map { "\($0.sentence)." }
-        if case .ineffective(let why) = row.effect { facts.append("The fault affected no payments: \(why).") }
         if !fault.evidence.isEmpty { facts.append("Evidence: \(fault.evidence.joined(separator: "; ")).") }
         return facts
     }
 
-    /// From a second before the fault until four seconds after it.
-    private static func acceptances(around fault: RunRecord.Fault, _ run: RunRecord, room: Int) -> Markup {
-        let (begin, end) = (max(fault.begin - 1, 0), min(fault.begin + 4, length(of: run)))
+    /// From a second before the fault until four seconds after it, or a second after its last outage.
+    private static func outageChart(_ row: Evaluation.Row, _ run: RunRecord, room: Int) -> Markup {
+        let (fault, last) = (row.fault, row.shardOutages.map(\.end).max() ?? 0)
+        let (begin, end) = (max(fault.begin - 1, 0), min(max(fault.begin + 4, last + 1), length(of: run)))
         guard end > begin else { return "" }
         let band = Axis.Band(begin: fault.begin, end: fault.end ?? end, name: "", text: "")
         let axis = Axis(from: begin, to: end, bands: [band])
-        // In hundredths of a second. A gap must be so long that some payments were due in it.
-        let shortest = [1, 2, 5].first { run.rate * $0 >= 400 * run.shards } ?? 10
-        let outages = fault.shards.filter(\.hadPayments).map { (shard: $0.shard, time: $0.milliseconds ?? .infinity) }
-        let lanes = outages.sorted { $0.time > $1.time }.map { shard, time -> Lane in
-            let counts = run.series.first { $0.shard == shard }?.counts ?? []
-            var spans: [Lane.Span] = []
-            for index in counts.indices.clamped(to: Int(begin * 100)..<Int(end * 100)) where counts[index] > 0 {
-                let now = Double(index) / 100
-                if let last = spans.last, Int(((now - last.end) * 100).rounded()) < shortest {
-                    spans[spans.count - 1].end = now + 0.01
-                } else {
-                    spans.append((now, now + 0.01, .flow, ""))
-                }
-            }
-            return Lane("\(name(ofShard: shard)), \(Readable.milliseconds(time))", spans)
+        let lanes = row.shardOutages.sorted { $0.milliseconds > $1.milliseconds }.map { outage in
+            let title = "\(name(ofShard: outage.shard)), \(Readable.milliseconds(outage.milliseconds))"
+            return Lane(title, service(of: outage.shard, in: begin...end, run))
         }
         // The shortest outages are left out until the rest fits.
         for count in lanes.indices.reversed().map({ $0 + 1 }) {
-            let title = "When payments were accepted: \(count) of \(lanes.count.counted("affected shard"))"
+            let title = "When payments were served: \(count) of \(lanes.count.counted("stopped shard"))"
             let chart: Markup = "\(Lane.chart(title, Array(lanes.prefix(count)), on: axis))\(axis.labels)"
             if chart.size <= room { return chart }
         }

@@ -9,7 +9,7 @@ extension ReportPage {
         let rows: [Markup] = evaluation.rows.map { row -> Markup in
             let numbers: [Markup] = row.cells.map { "<span>\($0)</span>" }
             let summary: Markup = """
-                <summary class='row\(row.isEffective ? "" : " doubt")'><span>\(row.number)</span>\
+                <summary class='row\(row.isInjected ? "" : " doubt")'><span>\(row.number)</span>\
                 <span>\(row.text) <span class='soft'>\(row.fault.mechanism)</span></span>\(numbers)</summary>
                 """
             let story = details(row, run, room: share - summary.size)
@@ -18,8 +18,8 @@ extension ReportPage {
         let overlap: Markup = evaluation.overlap.map { "<p class='soft'>\($0)</p>\n" } ?? ""
         return """
             <h2>Faults</h2>
-            <p class='soft'>A click on a fault shows the five seconds around it, and what the nodes logged.</p>
-            <div class='row head'><span></span><span>fault</span><span>affected shards</span><span>median outage</span>\
+            <p class='soft'>A click on a fault shows the seconds around it, and what the nodes logged.</p>
+            <div class='row head'><span></span><span>fault</span><span>stopped shards</span><span>median outage</span>\
             <span>longest outage</span><span>recovery time</span><span>late payments</span></div>
             \(rows)\(overlap)
             """
@@ -31,7 +31,7 @@ extension ReportPage {
     static func outages(_ runs: [(name: String, evaluation: Evaluation)]) -> Markup {
         let rows = Fault.Kind.allCases.flatMap { kind -> [DotChart.Row] in
             runs.compactMap { run -> DotChart.Row? in
-                let affected = run.evaluation.rows.filter { $0.kind == kind && $0.isEffective }
+                let affected = run.evaluation.rows.filter { $0.kind == kind && $0.isInjected }
                 let outages = Evaluation.Outages(affected.map(\.figures.values))
                 guard let median = outages.median else { return nil }
                 let name = runs.count == 1 ? kind.rawValue : "\(kind.rawValue), \(run.name)"
@@ -42,7 +42,7 @@ extension ReportPage {
             }
         }
         guard !rows.isEmpty else { return "" }
-        let chart = DotChart("Time until a shard accepted payments again", rows)
+        let chart = DotChart("Time until a shard served payments again", rows)
         let note = """
             A dot is the outage of one shard after one fault. The black line is the median. After six faults, a grey \
             band shows the 95% confidence interval of the median. A dashed line is a limit of the scenario.

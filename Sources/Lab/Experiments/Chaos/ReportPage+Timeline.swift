@@ -27,7 +27,7 @@ extension ReportPage {
         let axis = axis(run, frame, hasRows: true)
         return Page.plot(
             "Timeline", note: "Times count from the beginning of the load. The numbered grey bands are the faults.",
-            [axis.names, axis.labels] + charts(run, frame, axis) + [shards(run, axis), axis.labels])
+            [axis.names, axis.labels] + charts(run, frame, axis) + [service(run, axis), shards(run, axis), axis.labels])
     }
 
     /// Throughput, latency, and the states of the nodes.
@@ -72,6 +72,26 @@ extension ReportPage {
             return Lane("node \(node.id) \(node.city)", spans)
         }
         return Lane.chart("Nodes", lanes, legend: states, on: axis)
+    }
+
+    private static func service(_ run: RunRecord, _ axis: Axis) -> Markup {
+        let lanes = Set(run.outages.map(\.shard)).sorted().map { shard in
+            Lane(name(ofShard: shard), service(of: shard, in: 0...length(of: run), run))
+        }
+        let legend: [(look: Lane.Look, name: String)] = [(.flow, "serves payments"), (.lost, "outage")]
+        return lanes.isEmpty ? "" : Lane.chart("Shards with outages", lanes, legend: legend, on: axis)
+    }
+
+    /// The outages of a shard within a time, and the times between them. Of very many, only the longest have room.
+    static func service(of shard: UInt16, in time: ClosedRange<Double>, _ run: RunRecord) -> [Lane.Span] {
+        let outages = run.outages.filter { $0.shard == shard && $0.overlaps(time) }.sorted { $0.seconds > $1.seconds }
+        var (spans, since) = ([Lane.Span](), time.lowerBound)
+        for outage in outages.prefix(60).sorted(by: { $0.begin < $1.begin }) {
+            let (begin, end) = (max(outage.begin, since), min(outage.end, time.upperBound))
+            spans += [(since, begin, .flow, ""), (begin, end, .lost, "")]
+            since = end
+        }
+        return (spans + [(since, time.upperBound, .flow, "")]).filter { $0.begin < $0.end }
     }
 
     private static func shards(_ run: RunRecord, _ axis: Axis) -> Markup {

@@ -2,9 +2,9 @@ import SuanpanReports
 
 /// The report of a run: one HTML file, for people. Its parts, in the order of the page:
 ///
-///     summary     the verdict, the command that repeats the run, and the main figures
+///     summary     the verdicts, the command that repeats the run, and the main figures
 ///     timeline    payments, latency, nodes and shards on one time axis, with the faults
-///     faults      a row for each fault. It opens, and shows the five seconds around the fault
+///     faults      a row for each fault. It opens, and shows the seconds around the fault
 ///     outages     a dot for each outage, by kind of fault
 ///     checks      what was checked, how often, and what was not tested
 package enum ReportPage {

@@ -47,8 +47,6 @@ package struct Experiment: Sendable {
     package var heals = true
     /// A payment that takes longer is late. `nil` = the baseline decides.
     package var lateLimitMs: Double?
-    /// Whether the record has `series` even without faults. It costs the load generator some time.
-    package var recordsShards = false
     /// Whether the record has `books`, and the audit covers the notifications. It needs a cluster of its own, and costs
     /// the subscribers some time.
     package var checksBooks = false
@@ -70,6 +68,7 @@ package struct Experiment: Sendable {
     ///
     /// - Throws: an error if the experiment cannot run. What it finds out about the cluster is in the record.
     package func run() async throws -> RunRecord {
+        precondition(scenario.load.percent == nil, "a rate in percent needs `Scenario.withMeasuredRate` first")
         try await check()
         let parties = try Parties(scenario, testbed, keepsBooks: checksBooks && testbed.isOwn)
         var record: RunRecord

@@ -4,21 +4,17 @@ import SuanpanFaults
 import SuanpanLocalCluster
 import SuanpanText
 import SuanpanWire
-import SuanpanWorkload
 
 /// A fault that a run has injected, and what the run knows about it.
 struct InjectedFault {
     let active: ActiveFault
     var record: RunRecord.Fault
-    /// Just before it ended. A gap that begins later comes from the return of the nodes.
-    var end: MonotonicTime?
     /// What it has broken has caught up, or had no more time for it.
     var isOver = false
     /// The last window that the fault has kept from being settled.
     var heldWindow: UInt32 = 0
     /// The most that the counters of its nodes have grown, by what they count.
     private var counted: [String: UInt64] = [:]
-    private let shards: [ShardID]
     /// Its nodes and processes just before the fault.
     private let before: [ClusterStatus.Node]
     private let processes: [ChildStatus]
@@ -30,12 +26,8 @@ struct InjectedFault {
         _ step: Scenario.Step, _ active: ActiveFault, _ status: ClusterStatus, _ children: [ChildStatus],
         _ clock: RunClock
     ) {
-        let (kind, all) = (step.fault.kind, status.nodes.map(\.id))
-        let affected = status.shards.filter { shard in
-            shard.leader.map { step.fault.affects(leader: $0, replicas: shard.replicas, of: all) } ?? false
-        }
+        let kind = step.fault.kind
         self.active = active
-        shards = affected.map { ShardID($0.id) }
         before = status.nodes.filter { active.nodes.contains($0.id) }
         processes = children.filter { child in
             child.isRunning && (active.holds.contains(child.name) || active.nodes.contains(child.node?.rawValue ?? 0))
@@ -43,7 +35,7 @@ struct InjectedFault {
         var text = active.text
         // A leader that is paused for a moment only is not replaced. So the reader must know the time.
         if ![.kill, .wipe, .restart, .gateway, .day].contains(kind) { text += " for \(step.seconds.timeText)" }
-        if kind.stopsLeaders { text += ", which led \(affected.count)" }
+        if kind.stopsLeaders { text += ", which led \(status.shards.count { active.nodes.contains($0.leader ?? 0) })" }
         record = RunRecord.Fault(
             number: step.number, kind: kind, text: text, mechanism: active.way, nodes: active.nodes,
             begin: clock.seconds(at: WallTime(active.since)))
@@ -53,6 +45,9 @@ struct InjectedFault {
             record.evidence.append("\(active.nodes.map { NodeID($0) }.named): connection ended")
         }
     }
+
+    /// Whether what the fault has stopped cannot work yet. A node on an empty disk has no vote until it is refilled.
+    var lasts: Bool { record.end == nil || [.wipe, .bank].contains(record.kind) && record.caughtUp == nil }
 
     // MARK: - Evidence that the fault was there
 
@@ -115,26 +110,5 @@ struct InjectedFault {
             return sum + (new >= old ? new - old : new)
         }
         if growth > counted[what] ?? 0 { counted[what] = growth }
-    }
-
-    // MARK: - Outages
-
-    /// The record, with how long each shard that the fault could affect has accepted nothing.
-    ///
-    /// - Parameter usualGaps: of the shards that accepted payments in the baseline. The load sends payments to the same
-    ///   shards all the time, so these are busy even while they are unavailable.
-    func evaluated(_ log: AcceptanceLog?, _ clock: RunClock, usualGaps: [ShardID: Double]) -> RunRecord.Fault {
-        let begin = clock.moment(record.begin)
-        guard let recorded = log?.recorded(since: begin) else { return record }
-        var record = record
-        record.shards = shards.map { shard in
-            let gap =
-                record.kind.stopsLeaders
-                ? recorded.gap(of: shard, from: begin, toDecisionAfter: WallTime(active.applied))
-                : recorded.gap(of: shard, from: begin, to: end ?? Clocks.monotonic())
-                    .map { max(0, $0 - (usualGaps[shard] ?? 0)) }
-            return RunRecord.Outage(shard: shard.rawValue, hadPayments: usualGaps[shard] != nil, milliseconds: gap)
-        }
-        return record
     }
 }

@@ -42,7 +42,7 @@ extension Run {
         case (let moment, .success(let moved))?:
             noteEnd(of: position, at: moment, moved: moved)
             timeline.finish(number, at: clock.now)
-            try await experiment.progress(.over(evaluated(changes[position])))
+            try await experiment.progress(.over(changes[position].record))
         case (_, .failure(let error))? where state.added == nil:
             (changes[position].isOver, changes[position].record.failure) = (true, "\(error)")
             try await experiment.progress(.missed(changes[position].record))
@@ -67,30 +67,14 @@ extension Run {
         where step.kind == .decommission && step.nodes.contains(record.nodes[index].id) {
             record.nodes[index].left = step.end
         }
-        (changes[position].record, changes[position].end, changes[position].isOver) = (step, moment, true)
+        (changes[position].record, changes[position].isOver) = (step, true)
     }
 
     private func fail(_ position: Int, _ what: String) async throws {
         let number = changes[position].record.number
-        (changes[position].isOver, changes[position].end) = (true, Clocks.monotonic())
+        changes[position].isOver = true
         changes[position].record.evidence.append("map changed")
         if !record.scenario.mayStop { record.failures.append("fault \(number) \(what)") }
         try await giveUp(number, "fault \(number) did not finish")
-    }
-
-    /// The record, with the longest gap of each shard while replicas moved.
-    func evaluated(_ change: RunningChange) -> RunRecord.Fault {
-        let begin = clock.moment(change.record.begin)
-        guard change.record.failure == nil, let recorded = load.acceptances?.recorded(since: begin) else {
-            return change.record
-        }
-        var record = change.record
-        record.shards = testbed.topology.placements.dropFirst().map(\.shard).map { shard in
-            let gap = recorded.gap(of: shard, from: begin, to: change.end ?? Clocks.monotonic())
-            return RunRecord.Outage(
-                shard: shard.rawValue, hadPayments: usualGaps[shard] != nil,
-                milliseconds: gap.map { max(0, $0 - (usualGaps[shard] ?? 0)) })
-        }
-        return record
     }
 }

@@ -15,10 +15,7 @@ extension Run {
         for position in faults.indices where !faults[position].isOver { faults[position].count(status) }
         var fixed = step
         do {
-            let numbers = { (target: Target) in try target.nodes(in: status).map(\.rawValue) }
-            let shards = status.shards.compactMap { shard in shard.leader.map { ($0, shard.replicas) } }
-            if aimed[step.number] == nil { aimed.merge(try experiment.scenario.aim(step, at: shards, numbers)) { $1 } }
-            fixed.fault = try (aimed[step.number] ?? step.fault).fixed(numbers)
+            fixed.fault = try step.fault.fixed(in: status)
         } catch {
             // An election takes a moment.
             tries[step.number, default: 0] += 1
@@ -44,6 +41,7 @@ extension Run {
         if active.kind == .powerOff { sampler.powerOff(active.nodes) }
         if active.kind == .day { await parties.gateways?.beginNextDay() }
         faults.append(injected)
+        updateExcuses()
         timeline.begin(step.number, at: injected.record.begin)
         try await experiment.progress(.began(injected.record))
     }
@@ -52,7 +50,6 @@ extension Run {
         timeline.end(number)
         guard let position = faults.firstIndex(where: { $0.record.number == number }) else { return }
         await collectEvidence(position)
-        let moment = Clocks.monotonic()
         do {
             try await supervisor.end(faults[position].active)
             if faults[position].record.kind == .day, let day = try await parties.gateways?.openDay() {
@@ -62,8 +59,8 @@ extension Run {
             // After the last step, the run tries again to end this fault.
             return try await giveUp(number, "fault \(number) did not end: \(error)")
         }
-        noteEnd(position, at: moment)
-        try await experiment.progress(.ended(evaluated(faults[position])))
+        noteEnd(position)
+        try await experiment.progress(.ended(faults[position].record))
     }
 
     /// Ends all faults that last.
@@ -71,11 +68,10 @@ extension Run {
         let open = faults.indices.filter { faults[$0].record.end == nil }
         guard !open.isEmpty else { return }
         for position in open { await collectEvidence(position) }
-        let moment = Clocks.monotonic()
         do {
             // After an interruption, a cluster of the run's own only stops. That ends its faults, and starts no node.
             if !record.interrupted || !testbed.isOwn { try await supervisor.heal() }
-            for position in open { noteEnd(position, at: moment) }
+            for position in open { noteEnd(position) }
         } catch {
             record.lastingOutage = "the faults could not be ended: \(error)"
         }
@@ -86,7 +82,7 @@ extension Run {
         let (fault, active) = (faults[position].record, faults[position].active)
         let isRestart = fault.kind == .restart
         if isRestart, fault.end == nil, try await !supervisor.faults().contains(where: { $0.number == active.number }) {
-            return noteEnd(position, at: Clocks.monotonic())
+            return noteEnd(position)
         }
         // A restart waits for each of its nodes.
         let limit = Self.timeout * (isRestart ? Double(fault.nodes.count) : 1)
@@ -103,7 +99,7 @@ extension Run {
         }
         faults[position].record.caughtUp = sample.time
         timeline.finish(fault.number, at: clock.now)
-        try await experiment.progress(.over(evaluated(faults[position])))
+        try await experiment.progress(.over(faults[position].record))
     }
 
     private func isBack(_ fault: InjectedFault, _ status: ClusterStatus) async throws -> Bool {
@@ -135,10 +131,9 @@ extension Run {
         faults[position].record.evidence.append("\((windows.open - 1 - windows.settled).counted("window")) not settled")
     }
 
-    /// - Parameter moment: just before the fault ended.
-    private func noteEnd(_ position: Int, at moment: MonotonicTime) {
-        faults[position].end = moment
+    private func noteEnd(_ position: Int) {
         faults[position].record.end = clock.now
+        updateExcuses()
         if faults[position].record.kind == .powerOff { sampler.powerOn(faults[position].active.nodes) }
     }
 
@@ -162,7 +157,13 @@ extension Run {
         return fault
     }
 
-    func evaluated(_ fault: InjectedFault) -> RunRecord.Fault {
-        fault.evaluated(load.acceptances, clock, usualGaps: usualGaps)
+    /// Tells the load which banks and quorums the faults have stopped now.
+    func updateExcuses() {
+        let (lasting, status) = (faults.filter(\.lasts).map(\.active), sampler.last.status)
+        let stopped = status.shardsWithoutQuorum(during: lasting)
+        load.excuses.update(stoppedBanks: lasting.stoppedBanks, shardsWithoutQuorum: stopped)
+        for shard in status.shards.map(\.id) {
+            quorums.see(UInt32(shard), stopped.contains(ShardID(shard)) ? Self.noQuorum : "", at: clock.now)
+        }
     }
 }

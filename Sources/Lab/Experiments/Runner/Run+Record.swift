@@ -5,11 +5,12 @@ import SuanpanLocalCluster
 
 /// The end of a run.
 extension Run {
-    /// The record with its tenths and its faults.
+    /// The record with its tenths, its outages and its faults.
     var recordSoFar: RunRecord {
         var run = record
         run.tenths = load.tenths
-        run.faults = (record.faults + faults.map(evaluated) + changes.map(evaluated)).sorted { $0.number < $1.number }
+        run.findOutages(among: load.outages)
+        run.faults = (record.faults + faults.map(\.record) + changes.map(\.record)).sorted { $0.number < $1.number }
         return run
     }
 
@@ -17,7 +18,7 @@ extension Run {
     func finish() async throws -> RunRecord {
         for change in changes { await change.cancel() }
         if experiment.heals { await heal() }
-        for position in faults.indices where !experiment.heals && faults[position].end == nil {
+        for position in faults.indices where !experiment.heals && faults[position].record.end == nil {
             await collectEvidence(position)
         }
         try await meter.end(into: &record)
@@ -42,12 +43,9 @@ extension Run {
         run.conditions = ["machine": testbed.isElsewhere ? Host.elsewhere : Host.machine]
         if !testbed.isElsewhere { run.conditions["file system"] = FileSystem.of(testbed.workspace.root)?.type }
         (run.nodeSpans, run.leaderSpans) = sampler.spans
-        if let recorded = load.acceptances?.recorded(since: clock.start) {
-            let end = Clocks.monotonic()
-            run.series = (1...UInt16(run.shards)).map {
-                RunRecord.Series(shard: $0, counts: recorded.hundredths(of: ShardID($0), from: clock.start, to: end))
-            }
-        }
+        updateExcuses()
+        run.withoutQuorum = quorums.all.filter { $0.value == Self.noQuorum }
+        run.acceptedByShard = load.acceptedByShard
         run.logs = await logLines(near: run.faults)
         (run.accepted, run.rejected) = (result.accepted, result.rejectedCount)
         (run.refused, run.unknown) = (result.refusedCount, result.unknown)

@@ -11,15 +11,20 @@ import SuanpanWorkload
 final class Run {
     /// How many seconds nodes and shards may take after a fault.
     static let timeout = 60.0
+    static let noQuorum = "no quorum"
 
     /// The time after the last fault.
     private struct Recovery {
         let begin: Double
-        let decided = Clocks.wall()
-        /// The shards that have accepted nothing since then.
-        var silent: [ShardID]
+        /// What each shard had accepted by then, by its number.
+        let accepted: [UInt64]
         var isWhole = false
         var isOver = false
+
+        /// The shards that have accepted payments before, and none since the beginning of this time.
+        func silentShards(_ acceptedNow: [UInt64]) -> [ShardID] {
+            accepted.indices.filter { accepted[$0] > 0 && accepted[$0] == acceptedNow[$0] }.map { ShardID(UInt16($0)) }
+        }
     }
 
     let experiment: Experiment
@@ -33,10 +38,8 @@ final class Run {
     var changes: [RunningChange] = []
     /// How often a step could not begin, because a shard had no leader.
     var tries: [Int: Int] = [:]
-    /// The drawn faults whose nodes are chosen, by their numbers.
-    var aimed: [Int: Fault] = [:]
-    /// The usual gap between acceptances, for each shard that had some in the baseline.
-    private(set) var usualGaps: [ShardID: Double] = [:]
+    /// When each shard had `noQuorum`.
+    var quorums = RunSpans()
     var meter: RunMeter
     /// When the meter has last read the nodes that are leaving.
     var metered = -Double.infinity
@@ -66,7 +69,6 @@ final class Run {
         scenario.load.configure(&configuration)
         configuration.journalPath = experiment.journal
         configuration.apart = parties.failingBanks.first
-        if experiment.recordsShards || !scenario.steps.isEmpty { configuration.acceptances = AcceptanceLog() }
         experiment.configure(&configuration)
         let load = RunLoad(configuration, isWarm: experiment.isWarm)
         self.load = load
@@ -147,12 +149,6 @@ final class Run {
         record.steady = min(record.steady, clock.now)
         record.lateLimitMs = experiment.lateLimitMs ?? max(20, 2 * (load.tenths.map(\.p99Ms).median ?? 0))
         load.setLateLimit(milliseconds: record.lateLimitMs)
-        guard !scenario.steps.isEmpty, let recorded = load.acceptances?.recorded(since: clock.start) else { return }
-        let end = clock.moment(record.steady)
-        for shard in testbed.topology.placements.map(\.shard)
-        where recorded.count(of: shard, from: clock.start, to: end) > 0 {
-            usualGaps[shard] = recorded.usualGap(of: shard, from: clock.start, to: end)
-        }
     }
 
     private func reportSeconds() async throws {
@@ -180,6 +176,7 @@ final class Run {
         seenSample = sample.time
         for position in faults.indices where !faults[position].isOver { try await watch(position, sample) }
         try await watchChanges()
+        updateExcuses()
         if faults.allSatisfy(\.isOver), sample.status.nodes.allSatisfy({ $0.state == .stopped }) {
             record.lastingOutage =
                 "all nodes have ended: see \(testbed.log(of: NodeID(sample.status.nodes[0].id)))"
@@ -192,21 +189,15 @@ final class Run {
     /// Notes an outage if a shard accepts nothing, or if a node does not come back.
     private func hasRecovered() async throws -> Bool {
         if recovery == nil { await heal() }
-        var state = recovery ?? Recovery(begin: clock.now, silent: usualGaps.keys.sorted())
+        var state = recovery ?? Recovery(begin: clock.now, accepted: load.acceptedByShard)
         defer { recovery = state }
         guard !state.isOver else { return true }
-        // Older acceptances were looked at before.
-        if !state.silent.isEmpty,
-            let recorded = load.acceptances?.recorded(since: clock.moment(max(state.begin, clock.now - 1)))
-        {
-            let decided = state.decided
-            state.silent.removeAll { recorded.first(of: $0, decidedAfter: decided) != nil }
-        }
+        let silent = state.silentShards(load.acceptedByShard)
         let (sample, seconds) = (sampler.last, clock.now - state.begin)
         let isHealthy = sample.time > state.begin && sample.status.isOperational
-        state.isWhole = state.isWhole || isHealthy && state.silent.isEmpty && faults.allSatisfy(\.isOver)
+        state.isWhole = state.isWhole || isHealthy && silent.isEmpty && faults.allSatisfy(\.isOver)
         guard state.isWhole else {
-            if seconds > Self.timeout { noteOutage(state.silent) }
+            if seconds > Self.timeout { noteOutage(silent) }
             return false
         }
         // A busy machine may never regain the steady state. But before a limit is missed, its time must have passed.

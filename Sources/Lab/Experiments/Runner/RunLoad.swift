@@ -13,7 +13,6 @@ struct RunClock: Sendable {
 
     var now: Double { seconds(at: Clocks.monotonic()) }
     func seconds(at time: MonotonicTime) -> Double { Double((time - start).nanoseconds) / 1e9 }
-    func moment(_ seconds: Double) -> MonotonicTime { start + MonotonicTime.Span(nanoseconds: UInt64(seconds * 1e9)) }
 
     /// When the wall clock showed this time.
     func seconds(at time: WallTime) -> Double { Double(max(time, wall).rawValue - wall.rawValue) / 1e6 }
@@ -28,6 +27,9 @@ struct RunLoad {
         var isWarm = false
         var tenths: [LoadInterval] = []
         var accepted: UInt64 = 0
+        var acceptedByShard: [UInt64] = []
+        var endedOutages: [Outage] = []
+        var lastingOutages: [Outage] = []
         var lateLimitMs = Double.infinity
         var isSending = true
         var section: RunRecord.Section?
@@ -38,7 +40,7 @@ struct RunLoad {
         let isStopped = Atomic(false)
     }
 
-    let acceptances: AcceptanceLog?
+    let excuses: Excuses
     private let shared = Shared()
     private let task: Task<LoadResult, any Error>
 
@@ -70,7 +72,15 @@ struct RunLoad {
                 state.accepted += tenth.accepted
             }
         }
-        acceptances = load.acceptances
+        configuration.shardFigures = { accepted, outages in
+            let long = outages.filter { $0.seconds >= RunRecord.doubtfulWaits.lowerBound }
+            shared.state.withLock { state in
+                state.acceptedByShard = accepted
+                state.endedOutages += long.filter(\.isOver)
+                state.lastingOutages = long.filter { !$0.isOver }
+            }
+        }
+        excuses = load.excuses
         task = Task { [configuration] in
             defer { shared.state.withLock { $0.isSending = false } }
             return try await LoadRunner.run(configuration)
@@ -110,6 +120,8 @@ struct RunLoad {
     var warmUp: [LoadInterval] { shared.state.withLock { $0.warmUp } }
     var tenths: [LoadInterval] { shared.state.withLock { $0.tenths } }
     var accepted: UInt64 { shared.state.withLock { $0.accepted } }
+    var acceptedByShard: [UInt64] { shared.state.withLock { $0.acceptedByShard } }
+    var outages: [Outage] { shared.state.withLock { $0.endedOutages + $0.lastingOutages } }
 
     /// From now on, latencies count for this section too.
     func setSection(_ section: RunRecord.Section?) { shared.state.withLock { $0.section = section } }

@@ -22,6 +22,9 @@ extension RunRecord {
     private var loadFigures: [RunFigure?] {
         [
             RunFigure("throughput, TPS", load.acceptedPerSecond, .high, Readable.whole),
+            RunFigure(
+                "payments not served", Double(load.availability.offered - load.availability.served), .zero,
+                Readable.whole),
             RunFigure("latency, p50", load.p50Ms, .low, Readable.milliseconds),
             RunFigure("latency, p99", load.p99Ms, .low, Readable.milliseconds),
             RunFigure("latency, p99.9", load.p999Ms, .low, Readable.milliseconds),
@@ -55,7 +58,7 @@ extension RunRecord {
     var faultFigures: [RunFigure?] {
         // A bank that fails stops no shard.
         guard faults.contains(where: { $0.kind != .bank }) else { return [] }
-        let rows = Evaluation(self).rows.filter(\.isEffective)
+        let rows = Evaluation(self).rows.filter(\.isInjected)
         let outages = Evaluation.Outages(rows.map(\.figures.values))
         let recovery = rows.map { $0.recoveryTime ?? .infinity }.max()
         return [

@@ -37,8 +37,6 @@ package struct RunRecord: Codable, Sendable {
         package var failure: String?
         /// What shows that the fault was there: `node 3: process gone`, `1204 bytes delayed` …
         package var evidence: [String] = []
-        /// The shards that it could affect. Empty = it affected no payments.
-        package var shards: [Outage] = []
 
         package init(
             number: Int, kind: SuanpanFaults.Fault.Kind, text: String, mechanism: String, nodes: [UInt32], begin: Double
@@ -49,6 +47,11 @@ package struct RunRecord: Codable, Sendable {
             self.mechanism = mechanism
             self.nodes = nodes
             self.begin = begin
+        }
+
+        /// Whether an outage overlaps the fault or its healing, which lasts until the nodes have caught up.
+        package func owns(_ outage: Outage) -> Bool {
+            failure == nil && outage.overlaps(begin...max(begin, caughtUp ?? .infinity))
         }
     }
 
@@ -83,22 +86,6 @@ package struct RunRecord: Codable, Sendable {
         }
     }
 
-    /// One shard that a fault could affect.
-    package struct Outage: Codable, Hashable, Sendable {
-        package var shard: UInt16
-        /// Whether payments to this shard were in flight when the fault began.
-        package var hadPayments: Bool
-        /// From the fault until the load observed the first payment that was accepted afterwards. For faults that do
-        /// not stop leaders at once: the longest gap between acceptances during the fault, without the usual gap.
-        /// `nil` = none was accepted.
-        package var milliseconds: Double?
-        package init(shard: UInt16, hadPayments: Bool, milliseconds: Double?) {
-            self.shard = shard
-            self.hadPayments = hadPayments
-            self.milliseconds = milliseconds
-        }
-    }
-
     /// A time in which something was the same: the state of a node, or the leader of a shard.
     package struct Span: Codable, Hashable, Sendable {
         /// The id of the node, or of the shard.
@@ -112,16 +99,6 @@ package struct RunRecord: Codable, Sendable {
             self.value = value
             self.begin = begin
             self.end = end
-        }
-    }
-
-    /// How many payments of a shard the load saw accepted, in each hundredth of a second.
-    package struct Series: Codable, Hashable, Sendable {
-        package var shard: UInt16
-        package var counts: [UInt32]
-        package init(shard: UInt16, counts: [UInt32]) {
-            self.shard = shard
-            self.counts = counts
         }
     }
 
@@ -172,6 +149,8 @@ package struct RunRecord: Codable, Sendable {
     /// Also those that came or went during the run.
     package var nodes: [Node]
     package var shards: Int
+    /// Whether outages, latency and recovery may take any time (`--unlimited`).
+    package var ignoresTimes = false
 
     // MARK: - Over time
 
@@ -184,7 +163,12 @@ package struct RunRecord: Codable, Sendable {
     package var faults: [Fault] = []
     package var nodeSpans: [Span] = []
     package var leaderSpans: [Span] = []
-    package var series: [Series] = []
+    /// Of all shards, in the order of time, without the short waits that the baseline has too.
+    package var outages: [Outage] = []
+    /// An outage of fewer seconds may have been left out.
+    package var outageResolution = doubtfulWaits.lowerBound
+    /// When faults had left a shard no quorum that was alive, connected, and reachable by clients.
+    package var withoutQuorum: [Span] = []
     /// One for each second.
     package var memory: [Memory] = []
     /// What the nodes logged within a second of the beginning or end of a fault.
@@ -196,6 +180,8 @@ package struct RunRecord: Codable, Sendable {
     package var load = LoadResult()
     /// Payments that were accepted before the measurement.
     package var warmUpAccepted: UInt64 = 0
+    /// Payments that each shard accepted in the measurement, by its number.
+    package var acceptedByShard: [UInt64] = []
     /// How the payments ended, after those in doubt were queried.
     package var accepted: UInt64 = 0
     package var rejected: UInt64 = 0
@@ -219,6 +205,8 @@ package struct RunRecord: Codable, Sendable {
     package var lastingOutage: String?
     /// What else has gone wrong. Each of them fails the run.
     package var failures: [String] = []
+    /// The same for limits of the service that only a case of the benchmark has.
+    package var serviceFailures: [String] = []
     package var audit: AuditReport?
     /// In place of `audit`, if the nodes run on other machines.
     package var confirmation: Confirmation?
@@ -238,7 +226,28 @@ package struct RunRecord: Codable, Sendable {
 }
 
 extension LoadInterval {
-    /// The payments that took longer than `RunRecord.lateLimitMs`. One without a decision has waited until its time
-    /// was over.
-    package var overdue: UInt64 { slow + refused + unknown }
+    /// The payments that took longer than `RunRecord.lateLimitMs`. Those that were not served count too.
+    package var overdue: UInt64 { max(slow, blamed) + refused + unknown + notSent }
+}
+
+extension RunRecord {
+    /// No shorter wait is an outage, and every longer one is. In seconds.
+    static let doubtfulWaits = 0.01...0.5
+
+    /// Sets `outages`, without the waits that a shard has even without a fault, because banks and disks take their time.
+    /// An outage is twice as long as the shard's longest wait in a typical second of the baseline, or misses a limit.
+    package mutating func findOutages(among waits: [Outage]) {
+        let certain = scenario.limits.values.compactMap(\.outage).reduce(Self.doubtfulWaits.upperBound, min)
+        let shortest = Dictionary(grouping: waits, by: \.shard).mapValues { waits in
+            var longest = [Double](repeating: 0, count: max(Int(steady.rounded()), 1))
+            for wait in waits where wait.end < min(steady, Double(longest.count)) {
+                longest[Int(wait.end)] = max(longest[Int(wait.end)], wait.seconds)
+            }
+            return max(min(2 * (longest.median ?? 0), certain), Self.doubtfulWaits.lowerBound)
+        }
+        outages = waits.filter { $0.seconds >= shortest[$0.shard]! }.sorted {
+            ($0.begin, $0.shard) < ($1.begin, $1.shard)
+        }
+        outageResolution = shortest.values.max() ?? Self.doubtfulWaits.lowerBound
+    }
 }

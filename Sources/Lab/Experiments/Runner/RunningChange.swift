@@ -25,8 +25,6 @@ struct RunningChange {
     }
 
     var record: RunRecord.Fault
-    /// When its moves ended, or when it was given up.
-    var end: MonotonicTime?
     /// It has ended, has failed, or was given up.
     var isOver = false
     private let shared = Shared()

@@ -4,7 +4,7 @@ package enum Verdict: String, CaseIterable, Codable, Sendable {
     case failed
     /// Something was not tested, or not checked.
     case unknown
-    /// The load was not fit to measure anything, or a fault of a written scenario has missed it.
+    /// The load was not fit to measure anything, or a fault of a written scenario has left no evidence.
     case inconclusive
     case valid
 

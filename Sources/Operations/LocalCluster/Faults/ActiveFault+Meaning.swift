@@ -17,8 +17,8 @@ extension ActiveFault {
             let names = Set(children.filter { $0.hasPrefix("bank-") } + [Child.banks().name]).sorted()
             self.init(kind: .bank, nodes: [], text: "outage of all banks", action: .kill, holds: names)
         case .bank(let bank?):
-            self.init(kind: .bank, nodes: [], text: "outage of bank \(bank)")
-            if children.contains("bank-\(bank)") { (action, holds) = (.kill, ["bank-\(bank)"]) } else { banks = [bank] }
+            self.init(kind: .bank, nodes: [], text: "outage of bank \(bank)", bank: bank)
+            if children.contains("bank-\(bank)") { (action, holds) = (.kill, ["bank-\(bank)"]) }
         case .centralBank:
             self.init(kind: .centralBank, nodes: [], text: "outage of the central bank", stopsCentralBank: true)
         case .gateway(let number):

@@ -31,9 +31,12 @@ package struct ActiveFault: Codable, Hashable, Sendable {
     /// The names of the children that must run again when the fault is over.
     package var holds: [String] = []
     package var parts: [Part] = []
-    /// The banks that the process of all banks leaves out.
-    var banks: [ParticipantID] = []
+    /// The bank that it stops, if it stops only one.
+    var bank: ParticipantID?
     var stopsCentralBank = false
+
+    /// The banks that the process of all banks leaves out.
+    var banks: [ParticipantID] { action == nil ? bank.map { [$0] } ?? [] : [] }
 
     /// How it is injected.
     package var way: String {

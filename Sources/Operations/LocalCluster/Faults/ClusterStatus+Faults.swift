@@ -13,6 +13,20 @@ extension ClusterStatus {
     /// Names the shards that clear payments now, and would not during this fault. `nil` = there are none.
     package func warning(of fault: ActiveFault) -> String? { warning(until: "the fault is over", fault.reaches) }
 
+    /// The shards to which these faults leave no quorum that is alive, and connected to a node that clients reach. What
+    /// else has gone wrong in the cluster does not count, because it excuses nothing.
+    package func shardsWithoutQuorum(during faults: [ActiveFault]) -> Set<ShardID> {
+        let links = faults.map(\.reaches)
+        let hidden = faults.flatMap(\.parts).filter(\.faults.areClientsPartitioned).map(\.node)
+        let stopped = shards.filter { shard in
+            let reachable = shard.replicas.filter { !hidden.contains($0) }
+            return !reachable.contains { leader in
+                shard.replicas.count { other in links.allSatisfy { $0(leader, other) } } > shard.replicas.count / 2
+            }
+        }
+        return Set(stopped.map { ShardID($0.id) })
+    }
+
     /// Names the shards that get another leader because of this fault. `nil` = there are none.
     package func handOver(during fault: ActiveFault) -> String? {
         let reaches = fault.reaches
@@ -27,6 +41,9 @@ extension ClusterStatus {
 }
 
 extension [ActiveFault] {
+    /// `nil` stands for all banks.
+    package var stoppedBanks: [ParticipantID?] { filter { $0.kind == .bank }.map(\.bank) }
+
     /// Nodes that cannot reach each other, because their links are partitioned or reset. Each pair is here in both
     /// orders.
     package var partitionedLinks: Set<[UInt32]> {

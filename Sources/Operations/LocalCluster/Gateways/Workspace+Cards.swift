@@ -49,8 +49,8 @@ extension Certificates {
 
 extension Child {
     /// It is ready when it has signed on.
-    static let cardLink = Child(name: "card-link", arguments: ["gateway", "card-link"], reportsReady: true)
-    static let issuer = Child(name: "issuer", arguments: ["simulate", "issuer"], reportsReady: true)
+    package static let cardLink = Child(name: "card-link", arguments: ["gateway", "card-link"], reportsReady: true)
+    package static let issuer = Child(name: "issuer", arguments: ["simulate", "issuer"], reportsReady: true)
 
     /// Whether the supervisor starts it again if it dies.
     var isRevived: Bool { gateway != nil || self == .cardLink || self == .issuer }

@@ -7,7 +7,8 @@ package struct ClusterHealth: Hashable, Sendable {
     package enum Level: String, Sendable {
         /// Every replica is in sync, and money moves.
         case healthy
-        /// Every shard clears payments, but some are under-replicated, or some money cannot move.
+        /// Every shard clears payments, but some are under-replicated, some money cannot move, or a process that
+        /// payers need does not run.
         case degraded
         /// The payments of some shards wait.
         case down
@@ -67,16 +68,37 @@ extension ClusterStatus {
             level: health.level, reasons: health.reasons + ["fault injection, \(what): suanpan cluster heal"])
     }
 
-    /// Whether the cluster is healthy, apart from blockers that do not stop its shards. A wait for the nodes must not
-    /// wait for those too: a full table or a ledger time that is ahead may last for hours.
+    /// Whether the cluster is healthy, apart from banks, gateways, and blockers that do not stop its shards. A wait for
+    /// the nodes must not wait for those too: a full table or a ledger time that is ahead may last for hours.
     package var isOperational: Bool {
         var status = self
+        (status.banks, status.gateways, status.isCardLinkReady) = (nil, nil, nil)
         status.blockers = blockers?.filter(\.reason.kind.stopsShard)
         return status.health.level == .healthy
     }
 
     /// The shards that decide no payment although they have a leader.
-    var blockedShards: [UInt16] { (blockers ?? []).filter(\.reason.kind.stopsShard).flatMap(\.shards) }
+    package var blockedShards: [UInt16] {
+        (blockers ?? []).filter(\.reason.kind.stopsShard).flatMap(\.shards) + stalled.map(\.id)
+    }
+
+    var stalled: [Group] { groups.filter { $0.leader != nil && $0.isStalled == true } }
+
+    /// The status with two more keys for scripts: `health`, which is the word, and its `reasons`.
+    package var withHealth: some Encodable { WithHealth(status: self) }
+
+    private struct WithHealth: Encodable {
+        enum Key: CodingKey { case health, reasons }
+
+        let status: ClusterStatus
+
+        func encode(to encoder: any Encoder) throws {
+            try status.encode(to: encoder)
+            var container = encoder.container(keyedBy: Key.self)
+            try container.encode(status.health.level.rawValue, forKey: .health)
+            try container.encode(status.health.reasons, forKey: .reasons)
+        }
+    }
 
     private var healthWithoutFaults: ClusterHealth {
         if nodes.allSatisfy({ $0.state == .stopped }) {
@@ -102,11 +124,15 @@ extension ClusterStatus {
             reasons.append("node \(node.id) lacks runs or old entries of \(shards.named), and fetches them: wait")
         }
         reasons += creditReasons + blockerReasons
+        if !stalled.isEmpty, reasons.isEmpty {
+            reasons.append("the leader of \(stalled.named) is stalled: check its disk, CPU and links")
+        }
         let waiting = Set(leaderless.map(\.id) + blockedShards).sorted().map { ShardID($0) }
         if !waiting.isEmpty {
             if reasons.isEmpty { reasons = ["leader election in progress: wait"] }
             reasons.insert("\(waiting.named) cannot clear payments", at: 0)
         }
+        reasons += helperReasons
         if reasons.isEmpty {
             let replicas = groups.map(\.replicas.count).reduce(0, +)
             return ClusterHealth(level: .healthy, reasons: ["\(replicas) of \(replicas) replicas in sync"])
@@ -124,6 +150,20 @@ extension ClusterStatus {
         return causes.filter { !$0.0.isEmpty }.map { groups, cause in
             "no business day is open in \(groups.named): \(cause)"
         }
+    }
+
+    /// One line for each process of the workspace that payers need beside the nodes, and that does not serve them.
+    private var helperReasons: [String] {
+        func line(_ subject: String, _ target: String, pid: Int32?) -> String {
+            pid == nil ? "\(subject) stopped: suanpan cluster restart \(target)" : "\(subject) starting: wait"
+        }
+        var reasons: [String] = []
+        if let banks, !banks.isReady { reasons.append(line("the simulated banks are", "banks", pid: banks.pid)) }
+        for gateway in gateways ?? [] where gateway.address == nil {
+            reasons.append(line("gateway \(gateway.number) is", "gateways", pid: gateway.pid))
+        }
+        if isCardLinkReady == false { reasons.append("the card link is not ready: suanpan cluster restart cards") }
+        return reasons
     }
 
     /// Two lines if credits have stopped: what to do, and the first of them.

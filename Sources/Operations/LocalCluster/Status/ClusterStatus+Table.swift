@@ -42,13 +42,14 @@ extension ClusterStatus {
     /// One row for all shards in the same state.
     private var shardStates: [[String]] {
         let waiting = Set(leaderless.map(\.id))
-        let blocked = Set((blockers ?? []).flatMap(\.shards))
+        let blocked = Set((blockers ?? []).flatMap(\.shards) + blockedShards)
         let underReplicated = underReplicated.subtracting(waiting)
         let lacking = Set(nodes.flatMap { $0.lacksRuns ?? [] })
-        let inSync = Set(groups.map(\.id)).subtracting(waiting.union(underReplicated).union(blocked).union(lacking))
+        let behind = Set(nodes.flatMap(shards(behindOn:))).subtracting(lacking).subtracting(underReplicated)
+        let inSync = Set(groups.map(\.id)).subtracting([waiting, underReplicated, blocked, lacking, behind].joined())
         let states = [
             ("no leader", waiting), ("blocked", blocked), ("under-replicated", underReplicated),
-            ("runs missing", lacking), ("in sync", inSync),
+            ("runs missing", lacking), ("catching up", behind), ("in sync", inSync),
         ]
         return states.filter { !$0.1.isEmpty }.map { [$0.0, ShardList(Array($0.1)).named] }
     }

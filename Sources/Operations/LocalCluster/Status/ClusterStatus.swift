@@ -43,6 +43,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         /// The shards in which its replica is not whole: it lacks runs, has found them damaged, or lacks old entries
         /// that another replica has. `nil` = none.
         package var lacksRuns: [UInt16]?
+        /// The shards in which its replica has not applied what the leader has committed. `nil` = none.
+        package var catchingUp: [UInt16]?
         /// Why it has sent no status, if its state does not say it.
         package var why: String?
     }
@@ -72,6 +74,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var openDays: [String]?
         /// The failover time of the shard's last change of leader; `nil` = not known.
         package var failoverMs: Double?
+        /// True if the leader has been unable to decide for seconds; otherwise `nil`.
+        package var isStalled: Bool?
     }
 
     /// One kind of blocker, with the message of the first shard that has it.
@@ -92,6 +96,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         @OrNull package var pid: Int32?
         /// How many participants it authorises payments for: 0 if it has ended, and `nil` if it has just started.
         @OrNull package var authorising: Int?
+
+        package var isReady: Bool { pid != nil && authorising != nil }
     }
 
     /// A gateway of the supervisor.
@@ -123,6 +129,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     package var banks: Banks?
     /// `nil` if no gateway was started, or if no node runs.
     package var gateways: [Gateway]?
+    /// Whether the card link and its simulated issuer run. `nil` if they were not started, or if no node runs.
+    package var isCardLinkReady: Bool?
     /// `nil` if the nodes have no CPU limit.
     package var cpuLimit: CPULimit?
     /// The injected faults, one text for each. `nil` = none.
@@ -177,12 +185,14 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 let others = reports.filter { $0.shards.contains { $0.id == shard.id && $0.role != "learner" } }
                 return shard.missingRunRecords != nil || others.contains { missing($0) < missing(report) }
             }.map(\.id)
+            let catchingUp = own.filter { $0.isCatchingUp == true }.map(\.id)
             return Node(
                 id: node.id.rawValue, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
                 address: "\(node.address):\(node.port)", admin: "http://127.0.0.1:\(node.adminPort)",
                 notVoting: own.compactMap { shard in shard.notVoting.map { NotVoting(shard: shard.id, reason: $0) } },
                 accepted: report?.accepted, lag: nil, freeBytes: report?.freeBytes, disk: nil, faults: report?.faults,
                 speed: report?.speed, lacksRuns: lacking.isEmpty ? nil : lacking,
+                catchingUp: catchingUp.isEmpty ? nil : catchingUp,
                 why: error?.state == nodeState && nodeState != .stopped && error != .timeout ? error?.description : nil)
         }
         let lags = lags(groups, reports: reports)
@@ -201,6 +211,10 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 admin: "http://127.0.0.1:\(ports.admin)")
         }
         if !gateways.isEmpty, nodes.contains(where: { $0.state != .stopped }) { status.gateways = gateways }
+        let cards = [Child.cardLink, .issuer].compactMap { supervision?[$0.name] }
+        if !cards.isEmpty, nodes.contains(where: { $0.state != .stopped }) {
+            status.isCardLinkReady = cards.allSatisfy { $0.isRunning && $0.report != nil }
+        }
         if let faults = supervision?.faults, !faults.isEmpty { status.faults = faults.map(\.text) }
         if let supervision, let cpus = supervision.cpus {
             let seconds = CPULimits.throttledSeconds(of: state.nodes.map(\.nodeID), supervisor: supervision.pid)
@@ -255,7 +269,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
             applied: leader?.shard.applied ?? views.map(\.shard.applied).max() ?? 0,
             replicas: replicas, absent: replicas.count < wanted.count ? wanted.filter { !replicas.contains($0) } : nil,
             directoryVersion: leader?.shard.directoryVersion ?? views.map(\.shard.directoryVersion).max() ?? 0,
-            openDays: leader?.shard.openDays, failoverMs: leader?.shard.failoverMs)
+            openDays: leader?.shard.openDays, failoverMs: leader?.shard.failoverMs, isStalled: leader?.shard.isStalled)
     }
 
     /// For each node, the lag of its slowest replica in entries. Only leaders know it. A new leader does not know it
@@ -283,12 +297,17 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         return lags.filter { !unknown.contains($0.key) }
     }
 
-    /// Whether a node runs, but a replica on it lags by more entries than its leader sends at a time, or still
-    /// fetches runs. If the other nodes stopped now, payments would wait for it.
-    package func isBehind(_ node: Node) -> Bool {
-        let hasReplica = groups.contains { $0.leader != nil && $0.replicas.contains(node.id) }
-        guard node.state == .running, hasReplica else { return false }
-        return node.lag.map { $0 > UInt64(Limits.maximumInflightEntries) } ?? true || !fetchingRuns(node).isEmpty
+    /// Whether a node runs, but is not in sync in some shard. If the other nodes stopped now, payments would wait for it.
+    package func isBehind(_ node: Node) -> Bool { !shards(behindOn: node).isEmpty }
+
+    /// The shards with a leader in which the replica of a running node is not in sync. A replica is in sync if it keeps
+    /// up with applying what the leader commits, if its node's disk lags by no more entries than a leader sends at a
+    /// time, and if it fetches no runs.
+    package func shards(behindOn node: Node) -> [UInt16] {
+        guard node.state == .running else { return [] }
+        let own = groups.filter { $0.leader != nil && $0.replicas.contains(node.id) }.map(\.id)
+        guard let lag = node.lag, lag <= Limits.maximumInflightEntries else { return own }
+        return own.filter(((node.catchingUp ?? []) + fetchingRuns(node)).contains)
     }
 
     /// The shards of which a node lacks runs, while another running node is whole. If none is, waiting may not help,

@@ -4,7 +4,10 @@ import SuanpanFaults
 
 extension Target {
     /// The nodes that the target means now. The list is never empty.
-    package func nodes(in status: ClusterStatus) throws(LaunchError) -> [NodeID] {
+    ///
+    /// - Parameter taken: the nodes that `random` and `follower` must not choose.
+    package func nodes(in status: ClusterStatus, except taken: [NodeID] = []) throws(LaunchError) -> [NodeID] {
+        let free = status.nodes.filter { $0.state == .running && !taken.contains(NodeID($0.id)) }.map(\.id)
         let all = status.nodes.map { NodeID($0.id) }
         switch self {
         case .all: return all
@@ -28,13 +31,16 @@ extension Target {
             }
             return nodes.map { NodeID($0.id) }
         case .leader(let shard):
-            guard let group = status.groups.first(where: { $0.id == shard.rawValue }) else {
-                throw .usage("there is no shard \(shard): shards are 1 to \(status.shards.count), or directory")
-            }
-            guard let leader = group.leader else {
-                throw .failed("\(ShardList([shard.rawValue]).named) has no leader now: give a node id")
-            }
-            return [NodeID(leader)]
+            return [NodeID(try status.ledGroup(shard).leader)]
+        case .follower(let shard):
+            let (leader, replicas) = try status.ledGroup(shard)
+            let led = { (node: UInt32) in status.shards.count { $0.leader == node } }
+            guard let follower = free.filter({ $0 != leader && replicas.contains($0) }).min(by: { led($0) < led($1) })
+            else { throw .failed("\([shard].named) has no running follower now: give a node id") }
+            return [NodeID(follower)]
+        case .random:
+            guard let node = free.randomElement() else { throw .failed("no node runs that 'random' could mean") }
+            return [NodeID(node)]
         case .busiest:
             guard let busiest = status.busiest else { throw .failed("no node leads a shard now") }
             return [NodeID(busiest.id)]
@@ -46,7 +52,20 @@ extension ClusterStatus.Node {
     fileprivate var site: Site { Site(city: city, dataCentre: dataCentre) }
 }
 
+extension Fault {
+    /// The same fault with the numbers of the nodes that its targets mean now.
+    package func fixed(in status: ClusterStatus) throws -> Fault { try fixed { try $0.nodes(in: status, except: $1) } }
+}
+
 extension ClusterStatus {
+    fileprivate func ledGroup(_ shard: ShardID) throws(LaunchError) -> (leader: UInt32, replicas: [UInt32]) {
+        guard let group = groups.first(where: { $0.id == shard.rawValue }) else {
+            throw .usage("there is no shard \(shard): shards are 1 to \(shards.count), or directory")
+        }
+        guard let leader = group.leader else { throw .failed("\([shard].named) has no leader now: give a node id") }
+        return (leader, group.replicas)
+    }
+
     /// The node that leads the most shards. If several lead equally many, the one with the smallest id. `nil` if no
     /// shard has a leader.
     package var busiest: Node? {

@@ -86,7 +86,8 @@ extension Supervisor {
         guard let status = now[child.name], status.isRunning else { return }
         forget(status.pid)
         update(child.name) { $0.ending = ending }
-        if now.phase == .running { progress("\(child.title) \(ending)") }
+        // The end of a helper that was told to stop is no news.
+        if now.phase == .running, child.node != nil || !status.wasStopped { progress("\(child.title) \(ending)") }
         // A wrong file or a port in use needs an operator.
         if child.isRevived, ending != .exited(LaunchError.configuration("").exitCode) {
             Task { try? await revive(status) }

@@ -121,7 +121,10 @@ final class BackupFolder: NumberedFiles {
         var base = Base(name: name, through: through, first: try reader.take())
         for _ in 0..<(try reader.take(UInt32.self)) {
             let (kind, shard) = try (reader.take(UInt8.self), reader.take(UInt16.self))
-            let numbers = try (0..<3).map { _ throws(DecodeError) in try reader.take(UInt64.self).zeroPadded(20) }
+            // The first ordinal, the end of the ordinals, and the digest.
+            let numbers = try [15, 15, 20].map { digits throws(DecodeError) in
+                try reader.take(UInt64.self).zeroPadded(digits)
+            }
             let parts = [kind == 1 ? "ids" : "refunds", shard.zeroPadded(5)] + numbers
             base.runs.append(parts.joined(separator: "-") + ".run")
         }

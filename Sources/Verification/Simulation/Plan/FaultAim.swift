@@ -8,6 +8,9 @@ package struct FaultAim: Sendable, CustomStringConvertible {
         case leader(ShardID)
         /// The node that leads the most shards.
         case busiest
+        case follower(ShardID)
+        /// Any one of the running nodes.
+        case random
 
         package var description: String {
             switch self {
@@ -15,6 +18,8 @@ package struct FaultAim: Sendable, CustomStringConvertible {
             case .leader(.directory): "the leader of the directory"
             case .leader(let shard): "the leader of shard \(shard)"
             case .busiest: "the busiest leader"
+            case .follower(let shard): "a follower of shard \(shard)"
+            case .random: "any node"
             }
         }
     }

@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-/// Injects the faults of a scenario. They name their targets, so nothing is drawn here.
+/// Injects the faults of a scenario. They name their targets, so only `random` is drawn here.
 extension World {
     func carryOut(_ fault: PlannedFault, at aim: FaultAim) {
         let nodes = positions(aim.nodes)
@@ -72,6 +72,12 @@ extension World {
         switch nodes {
         case .these(let ids): return machines.indices.filter { ids.contains(machines[$0].node) }
         case .leader(let shard): return leaders[Int(shard.rawValue)].map { [$0] } ?? []
+        case .follower(let shard):
+            let follower = statuses.firstIndex { !$0.isEmpty && $0[Int(shard.rawValue)].part == .follower }
+            return follower.map { [$0] } ?? []
+        case .random:
+            let running = machines.indices.filter { machines[$0].engine != nil }
+            return running.isEmpty ? [] : [running[Int(faultRandom.below(UInt64(running.count)))]]
         case .busiest:
             let ofShards = leaders.dropFirst().compactMap { $0 }
             let led = machines.indices.map { node in ofShards.filter { $0 == node }.count }

@@ -1,0 +1,141 @@
+import SuanpanFaults
+import SuanpanReports
+import SuanpanText
+import SuanpanWorkload
+
+extension Evaluation {
+    /// Judges what the payers felt: outages, availability and latency.
+    ///
+    /// A limit in the scenario's `expect` holds for the whole run, and replaces the usual limit for the same figure.
+    /// The usual limits hold only while a shard has its quorum, and not for a load that is meant to be too high.
+    struct Service {
+        /// The usual limits: of an outage and of the p99 in seconds, and of the availability in percent.
+        static let (outage, p99, availability) = (5.0, 5.0, 99.0)
+
+        let run: RunRecord
+        let rows: [Row]
+        let steady: SteadyState
+
+        var findings: [Finding] {
+            // An interrupted run has had no time to recover.
+            if run.interrupted { return [Finding(.unknown, "the run was interrupted")] }
+            let times = run.ignoresTimes ? [] : rows.flatMap(missedLimits) + longOutages + highLatency
+            let missed = Finding.merged(lowAvailability + times + run.serviceFailures.map { Finding(.failed, $0) })
+            guard let flaw = run.baselineFlaw else { return Finding.merged(missed + doubts) }
+            // The reader still learns which limits were missed, although the machine may be the reason.
+            let text = "this machine did not carry the baseline: \(flaw). Try a rate of \(run.lowerRate.grouped) TPS"
+            return ([text] + missed.map(\.sentence)).map { Finding(.inconclusive, $0) }
+        }
+
+        private var lowAvailability: [Finding] {
+            let expected = run.scenario.leastAvailability
+            let measured = expected == nil ? run.load.availabilityWithQuorum : run.load.availability
+            guard let percent = expected ?? usual(Self.availability),
+                Double(measured.served) * 100 < Double(measured.offered) * percent
+            else { return [] }
+            let figure = "availability \(measured.text)\(expected == nil ? quorumNote : "")"
+            return [Finding(.failed, "\(figure); the limit is \((percent / 100).percentRoundedDown)")]
+        }
+
+        private var highLatency: [Finding] {
+            let expected = run.scenario.longestP99
+            let seconds = (expected == nil ? run.load.p99WithQuorumMs : run.load.p99WaitMs) / 1_000
+            guard let limit = expected ?? usual(Self.p99), seconds > limit else { return [] }
+            let figure = "p99 \(Fixed(seconds)) s\(expected == nil ? quorumNote : "")"
+            return [Finding(.failed, "\(figure); the limit is \(Fixed(limit)) s")]
+        }
+
+        /// The longest outage over the usual limit: of each fault, and of those that belong to no fault.
+        private var longOutages: [Finding] {
+            guard let limit = usual(Self.outage) else { return [] }
+            let limited = run.faults.filter { run.scenario.limits[$0.kind]?.outage != nil && !run.scenario.mayStop }
+            let long = run.outages.filter { secondsWithQuorum($0) > limit && !limited.contains(ownerOf: $0) }
+                .sorted { secondsWithQuorum($0) > secondsWithQuorum($1) }
+            func length(_ outage: Outage) -> String {
+                "for \(Fixed(secondsWithQuorum(outage))) s\(quorumNote); the limit is \(Fixed(limit)) s"
+            }
+            let ofFaults = run.faults.compactMap { fault in
+                long.first(where: fault.owns).map {
+                    Finding(.failed, "stopped shard \($0.shard) \(length($0))", fault: fault.number)
+                }
+            }
+            return ofFaults
+                + long.filter { !run.faults.contains(ownerOf: $0) }.prefix(1).map {
+                    Finding(.failed, "without any fault, shard \($0.shard) stopped \(length($0))")
+                }
+        }
+
+        /// The limits that the scenario sets for a kind of fault. Where shards may stop for good, they do not hold.
+        private func missedLimits(_ row: Row) -> [Finding] {
+            guard let limit = run.scenario.limits[row.kind], row.fault.failure == nil, !run.scenario.mayStop else {
+                return []
+            }
+            let recovery = steady.isSteady(before: run.steady) ? limit.recovery : nil
+            let afterEnd: Double = row.neverRecoversAfterHealing ? .infinity : row.recoveryTimeAfterHealing ?? 0
+            let costs: [(what: String, seconds: Double, limit: Double?)] = [
+                ("stopped a shard", (row.figures.longest ?? 0) / 1_000, limit.outage),
+                ("degraded latency", row.recoveryTime ?? .infinity, recovery),
+                ("degraded latency after healing", afterEnd, recovery),
+            ]
+            let missed = costs.compactMap { cost -> Finding? in
+                guard let limit = cost.limit, cost.seconds > limit else { return nil }
+                let time = cost.seconds.isFinite ? "for \(Fixed(cost.seconds)) s" : "until the load ended"
+                return Finding(.failed, "\(cost.what) \(time); the limit is \(Fixed(limit)) s", fault: row.number)
+            }
+            let doubt = "a recovery time needs a steady second before the first fault: choose a longer 'steady'"
+            return missed + (recovery == limit.recovery ? [] : [Finding(.inconclusive, doubt)])
+        }
+
+        /// Why the run may have tested less than it was meant to.
+        private var doubts: [Finding] {
+            // Whoever writes a fault expects it to reach its target. A drawn one may find its target gone.
+            let verdict = run.seed == nil ? Verdict.inconclusive : .valid
+            let faults = rows.filter(\.lacksEvidence).map { Finding(verdict, "left no evidence", fault: $0.number) }
+            let text = "the load generator was the bottleneck. Try a rate of \(run.lowerRate.grouped) TPS"
+            return faults + (run.load.generatorLimited ? [Finding(.inconclusive, text)] : [])
+        }
+
+        private func usual(_ limit: Double) -> Double? { run.isMeantToOverload ? nil : limit }
+
+        private var quorumNote: String { run.withoutQuorum.isEmpty ? "" : " with a quorum" }
+
+        private func secondsWithQuorum(_ outage: Outage) -> Double {
+            run.withoutQuorum.filter { $0.of == outage.shard }.reduce(outage.seconds) { seconds, span in
+                seconds - max(0, min(span.end, outage.end) - max(span.begin, outage.begin))
+            }
+        }
+    }
+}
+
+extension [RunRecord.Fault] {
+    func contains(ownerOf outage: Outage) -> Bool { contains { $0.owns(outage) } }
+}
+
+extension RunRecord {
+    var isMeantToOverload: Bool { scenario.load.isOverload || scenario.load.rate == nil }
+
+    private var baseline: [LoadInterval] {
+        tenths.filter { $0.end <= min(steady, load.seconds > 0 ? load.seconds : .infinity) + 0.05 }
+    }
+
+    /// What shows that the load was too high even without a fault; `nil` = nothing does, or it is meant to be.
+    var baselineFlaw: String? {
+        let whole = LoadInterval(joining: baseline, number: 0)
+        guard !isMeantToOverload, whole.offered > 0 else { return nil }
+        if whole.unserved * 100 > whole.offered { return "\(whole.unserved.counted("payment")) not served" }
+        // A pause fills the queues for a moment. Only too much load keeps them from emptying. Banks take 0.1 s or so,
+        // and an authorised payment crosses the distance between cities four times.
+        let backlog = baseline.suffix(10).map(\.inFlight).min() ?? 0
+        let usualSeconds = 0.3 + 4 * Double(scenario.cluster?.latency ?? 0) / 1_000
+        if Double(backlog) > 10 + usualSeconds * Double(scenario.load.from ?? rate) {
+            return "\(backlog.counted("payment")) waiting"
+        }
+        return whole.accepted == 0 ? "no payment accepted" : nil
+    }
+
+    /// A rate that this machine is likely to carry: 60% of what it served in the baseline.
+    var lowerRate: Int {
+        let served = Double(LoadInterval(joining: baseline, number: 0).served) / (baseline.last?.end ?? 1)
+        return (0.6 * (served > 0 ? min(served, Double(rate)) : Double(rate))).roughRate
+    }
+}

@@ -1,0 +1,52 @@
+import SuanpanReports
+
+/// Results as JUnit XML, which CI systems read. A run is a test suite, with a test case for each fault, one for safety
+/// and one for service. CI systems follow a test by its name, so no name says which node a fault has hit.
+package struct JUnit: Sendable {
+    private typealias Finding = Evaluation.Finding
+
+    private var suites: [Markup] = []
+
+    package init() {}
+
+    package var xml: String {
+        let all: Markup = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n\(suites)</testsuites>\n"
+        return all.html
+    }
+
+    package mutating func add(_ evaluation: Evaluation, named name: String) {
+        let faults = evaluation.rows.map { row in
+            ("fault \(row.number): \(row.kind.rawValue)", evaluation.findings.filter { $0.faults.contains(row.number) })
+        }
+        let verdicts = [("safety", evaluation.safetyFindings), ("service", evaluation.serviceFindings)]
+        add(faults + verdicts.map { ($0, $1.filter { $0.verdict != .valid }) }, named: name)
+    }
+
+    /// Adds a run that has ended with an error, and has measured nothing.
+    package mutating func add(_ error: any Error, named name: String) {
+        add(["safety", "service"].map { ($0, [Finding(.unknown, "\(error)")]) }, named: name)
+    }
+
+    private mutating func add(_ cases: [(name: String, findings: [Finding])], named name: String) {
+        let tags = cases.map { $0.findings.first.map(Self.tag) }
+        let counts = [("failures", "failure"), ("errors", "error"), ("skipped", "skipped")].map { name, tag -> Markup in
+            " \(name)=\"\(tags.count { $0 == tag })\""
+        }
+        let lines = zip(cases, tags).map { one, tag -> Markup in
+            let begin: Markup = "  <testcase classname=\"\(name)\" name=\"\(one.name)\""
+            guard let tag else { return "\(begin)/>\n" }
+            let message = one.findings.map(\.sentence).joined(separator: "; ")
+            return "\(begin)><\(tag) message=\"\(message)\"/></testcase>\n"
+        }
+        suites.append("<testsuite name=\"\(name)\" tests=\"\(cases.count)\"\(counts)>\n\(lines)</testsuite>\n")
+    }
+
+    /// What its worst finding makes of a test case.
+    private static func tag(of worst: Finding) -> String {
+        switch worst.verdict {
+        case .failed: "failure"
+        case .unknown: "error"
+        case .inconclusive, .valid: "skipped"
+        }
+    }
+}

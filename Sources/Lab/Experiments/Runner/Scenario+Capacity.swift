@@ -1,0 +1,59 @@
+import SuanpanFaults
+import SuanpanLocalCluster
+import SuanpanReports
+import SuanpanText
+import SuanpanWorkload
+
+extension Scenario {
+    /// If the rate is a percentage, measures the capacity in a short trial, and returns the scenario with that share of
+    /// it. The trial has the same cluster, load, banks and subscribers, but no faults.
+    ///
+    /// - Parameter workspace: has the cluster that runs. If the scenario has its own `cluster`, the trial makes one
+    ///   there and removes it again, so that the run begins without the payments of the trial.
+    func withMeasuredRate(in workspace: Workspace, log: @escaping Testbed.Log) async throws -> Scenario {
+        guard let percent = load.percent else { return self }
+        log("measuring the capacity, because the rate is \(percent)% of it")
+        let testbed = try await cluster == nil ? Testbed.attach(to: workspace) : Testbed.start(for: self, in: workspace)
+        var experiment = Experiment(trial, on: testbed)
+        // The journal and the books cost CPU time, which the run will lack too.
+        (experiment.journal, experiment.checksBooks) = (testbed.isOwn ? testbed.journal : nil, subscribers != nil)
+        experiment.stopsTestbed = false
+        let run: RunRecord
+        do {
+            run = try await experiment.run()
+        } catch {
+            await testbed.remove()
+            throw error
+        }
+        await testbed.remove()
+        if run.interrupted { throw LaunchError.interrupted }
+        let capacity = run.load.servedPerSecond
+        guard capacity >= 1 else {
+            throw LaunchError.failed("the cluster served no payment in the trial: give the load a 'rate' in TPS")
+        }
+        var scenario = self
+        (scenario.load.rate, scenario.load.percent) = ((capacity * Double(percent) / 100).roughRate, nil)
+        scenario.load.isOverload = load.isOverload || percent > 100
+        log("    capacity \(Readable.whole(capacity)) TPS, so the rate is \(scenario.load.rate!.grouped) TPS")
+        return scenario
+    }
+
+    private var trial: Scenario {
+        var trial = self
+        (trial.steps, trial.gateways) = ([], nil)
+        (trial.load.rate, trial.load.percent, trial.load.from) = (nil, nil, nil)
+        (trial.load.warmUp, trial.load.seconds, trial.load.payments, trial.load.stored) = (2, 4, nil, nil)
+        // With more in flight, authorisation requests would time out in the queues of a slow cluster.
+        if banks != nil { trial.load.inFlight = load.inFlight ?? 16_384 }
+        return trial
+    }
+}
+
+extension Double {
+    /// A rate in TPS, rounded down to the two digits that a few seconds of measurement justify. At least 1.
+    package var roughRate: Int {
+        var unit = 1
+        while Int(self) / unit >= 100 { unit *= 10 }
+        return Swift.max(Int(self) / unit * unit, 1)
+    }
+}

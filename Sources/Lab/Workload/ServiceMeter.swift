@@ -1,0 +1,71 @@
+import Histogram
+import SuanpanClearingModel
+
+/// Measures what the payers of a load feel: availability and outages. Times are in nanoseconds from its start.
+struct ServiceMeter {
+    var outages: OutageMeter
+    private(set) var availability = Availability()
+    private(set) var excuses = Excuses.State()
+    /// For each shard, the last moment at which faults had taken its quorum.
+    private var lackedQuorumAt: [UInt64]
+    /// Of the payments whose shard had its quorum from their beginning to their end.
+    private var withQuorum = Availability()
+    private var waitsWithQuorum = LoadStatistics.histogram()
+    private var otherWaits = LoadStatistics.histogram()
+    private var longestOutage = 0.0
+
+    init(shards: Int) {
+        outages = OutageMeter(shards: shards)
+        lackedQuorumAt = Array(repeating: 0, count: shards)
+    }
+
+    /// Forgets everything before this moment, at which the measurement begins.
+    mutating func begin(at now: UInt64) {
+        (availability, withQuorum, longestOutage) = (Availability(), Availability(), 0)
+        waitsWithQuorum.reset()
+        otherWaits.reset()
+        outages.measured = now..<UInt64.max
+    }
+
+    mutating func follow(_ excuses: Excuses.State, at now: UInt64) {
+        self.excuses = excuses
+        for shard in excuses.shardsWithoutQuorum { lackedQuorumAt[Int(shard.rawValue)] = now }
+    }
+
+    /// - Parameter cause: `nil` = the payment was served.
+    @inline(__always)
+    mutating func ended(_ payment: OpenPayment, in shard: Int, _ cause: Availability.Cause?, at now: UInt64) {
+        if !payment.isBankTouched { outages.ended(in: shard, isServed: cause == nil, at: now) }
+        guard payment.intended >= outages.measured.lowerBound else { return }
+        availability.add(cause)
+        let hadQuorum = payment.intended >= lackedQuorumAt[shard]
+        if hadQuorum { withQuorum.add(cause) }
+        // A payer without an outcome has waited longest of all.
+        guard cause == nil || cause == .unknown, !payment.isBankTouched else { return }
+        let wait = LoadStatistics.microseconds(from: payment.intended, to: now)
+        if hadQuorum { waitsWithQuorum.record(wait) } else { otherWaits.record(wait) }
+    }
+
+    mutating func notSent(to shard: Int, intended: UInt64, at now: UInt64) {
+        outages.offered(to: shard, at: now)
+        ended(OpenPayment(intended: intended), in: shard, .notSent, at: now)
+    }
+
+    /// See `OutageMeter.take`.
+    mutating func takeOutages(at now: UInt64) -> [Outage] {
+        let taken = outages.take(at: now)
+        longestOutage = taken.map(\.seconds).reduce(longestOutage, max)
+        return taken
+    }
+
+    /// - Parameter open: the payments that had no outcome when somebody ended the wait for them.
+    func write(to result: inout LoadResult, open: Int) {
+        (result.availability, result.availabilityWithQuorum) = (availability, withQuorum)
+        if open > 0 { result.availability.unserved[.unknown, default: 0] += UInt64(open) }
+        result.p99WithQuorumMs = LoadStatistics.milliseconds(waitsWithQuorum, 99)
+        var waits = otherWaits
+        waits.add(waitsWithQuorum)
+        result.p99WaitMs = LoadStatistics.milliseconds(waits, 99)
+        result.longestOutageMs = longestOutage * 1_000
+    }
+}

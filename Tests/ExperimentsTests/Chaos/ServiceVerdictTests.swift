@@ -1,0 +1,100 @@
+import SuanpanExperiments
+import SuanpanFaults
+import SuanpanWorkload
+import Testing
+
+/// Runs in which every payment is safe, and the payers have suffered all the same. The figures are from real runs.
+struct ServiceVerdictTests {
+    /// Why the service has failed.
+    private func failures(_ change: (inout RunRecord) -> Void) -> [String] {
+        let evaluation = EvaluationSample.evaluated(change)
+        #expect(evaluation.safety == .valid && evaluation.verdict.exitCode == (evaluation.reasons.isEmpty ? 0 : 1))
+        return evaluation.reasons
+    }
+
+    @Test func aFollowerDiesAndNobodyNotices() { #expect(failures { $0.outages = [] } == []) }
+
+    @Test func onlyExpectJudgesAShardWithoutQuorum() {
+        func lose(_ run: inout RunRecord, outage: Double) {
+            run.outages = EvaluationSample.outages([54, outage])
+            run.withoutQuorum = [.init(of: 2, value: "no quorum", begin: 5, end: 9)]
+            (run.load.availability, run.load.p99WaitMs) = (Availability(served: 9, unserved: [.unknown: 1]), 5_900)
+        }
+        #expect(failures { lose(&$0, outage: 6_000) } == [])
+        #expect(
+            failures { lose(&$0, outage: 9_500) }
+                == ["fault 1 stopped shard 2 for 5.500 s with a quorum; the limit is 5.000 s"])
+        let expected = failures {
+            lose(&$0, outage: 6_000)
+            ($0.scenario.limits[.kill], $0.scenario.leastAvailability, $0.scenario.longestP99) = (
+                .init(outage: 2), 95, 1
+            )
+        }
+        #expect(
+            expected == [
+                "availability 90% (1 without an outcome); the limit is 95%",
+                "fault 1 stopped a shard for 6.000 s; the limit is 2.000 s", "p99 5.900 s; the limit is 1.000 s",
+            ])
+    }
+
+    @Test func aStalledDiskBlamesHealthyBanks() {
+        #expect(
+            failures { $0.measure(served: 41_883, [.bankBlamed: 11_267], p99: 3) }
+                == ["availability 78.801% (11,267 blamed on banks); the limit is 99%"])
+        #expect(failures { $0.measure(served: 9_900, [.bankBlamed: 100], p99: 5) } == [])
+    }
+
+    @Test func aCityReturnsAtThePeak() {
+        #expect(
+            failures { $0.measure(served: 1_926_000, [.refused: 74_000], p99: 10) }
+                == ["availability 96.3% (74,000 refused); the limit is 99%", "p99 10.000 s; the limit is 5.000 s"])
+    }
+
+    @Test func theBenchmarkFailsToo() {
+        var run = EvaluationSample.run([EvaluationSample.fault()])
+        run.scenario = CaseTests.named("failover")
+        run.measure(served: 2_400_000, [.unknown: 11_877], p99: 8.5)
+        #expect(RunFile(runs: [run]).verdict.exitCode == 1)
+        #expect(BenchText.report([run]).contains(/99.507% +valid +failed/))
+        #expect(BenchText.report([run]).contains("not served: 11,877 without an outcome"))
+    }
+
+    @Test func anOutageNeedsNoFault() {
+        #expect(
+            failures { $0.outages += EvaluationSample.outages([5_100], at: 8) }
+                == ["without any fault, shard 1 stopped for 5.100 s; the limit is 5.000 s"])
+    }
+
+    @Test func whatSuspendsTheUsualLimits() {
+        func count(_ change: (inout RunRecord) -> Void) -> Int {
+            failures {
+                $0.measure(served: 1, [.notSent: 1], p99: 9)
+                $0.outages = EvaluationSample.outages([6_000])
+                change(&$0)
+            }.count
+        }
+        #expect(count { _ in } == 3 && count { $0.ignoresTimes = true } == 1)
+        #expect(count { $0.scenario.load.isOverload = true } == 0 && count { $0.scenario.load.rate = nil } == 0)
+        #expect(count { ($0.scenario.load.isOverload, $0.scenario.longestP99) = (true, 1) } == 1)
+        #expect(count { $0.scenario.leastAvailability = 50 } == 2)
+        #expect(count { $0.scenario.limits[.kill] = .init(outage: 7) } == 2)
+        #expect(count { $0.scenario.limits[.kill] = .init(recovery: 60) } == 3)
+    }
+
+    @Test func aMachineThatDidNotCarryTheBaselineSaysWhichRateToTry() {
+        let evaluation = EvaluationSample.evaluated { run in
+            run.measure(served: 1, [.unknown: 1], p99: 9)
+            for tenth in 0..<50 { (run.tenths[tenth].accepted, run.tenths[tenth].inFlight) = (1_500, 500 * tenth) }
+        }
+        #expect(evaluation.verdicts == "safety valid, service inconclusive")
+        #expect(evaluation.reasons.count == 3 && evaluation.reasons[0].hasSuffix("Try a rate of 9,000 TPS"))
+        #expect(evaluation.text(in: "RUN").contains("--rate 9000"))
+    }
+}
+
+extension RunRecord {
+    fileprivate mutating func measure(served: UInt64, _ unserved: [Availability.Cause: UInt64], p99 seconds: Double) {
+        (load.availability, load.p99WaitMs) = (Availability(served: served, unserved: unserved), seconds * 1_000)
+        (load.availabilityWithQuorum, load.p99WithQuorumMs) = (load.availability, load.p99WaitMs)
+    }
+}

@@ -1,0 +1,64 @@
+import SuanpanClearingModel
+import SuanpanWorkload
+import Testing
+
+struct OutageTests {
+    private enum Event { case offered, served, failed, withdrawn }
+
+    /// The outages of shard 1, in milliseconds, as `begin-end`. One that lasts ends with `…`.
+    private func outages(_ events: [(UInt64, Event)], at end: UInt64, loadEnds: UInt64 = 60_000) -> [String] {
+        var meter = OutageMeter(shards: 3)
+        meter.measured = 0..<loadEnds * 1_000_000
+        for (milliseconds, event) in events {
+            let now = milliseconds * 1_000_000
+            switch event {
+            case .offered: meter.offered(to: 1, at: now)
+            case .served, .failed: meter.ended(in: 1, isServed: event == .served, at: now)
+            case .withdrawn: meter.withdraw(from: 1, at: now)
+            }
+        }
+        return meter.take(at: end * 1_000_000).map {
+            "\(Int(($0.begin * 1_000).rounded()))-\(Int(($0.end * 1_000).rounded()))\($0.isOver ? "" : "…")"
+        }
+    }
+
+    @Test func paymentsThatWait() {
+        let events: [(UInt64, Event)] = [(10, .offered), (11, .offered), (12, .served), (6_000, .served)]
+        #expect(outages(events, at: 9_000) == ["12-6000"])
+        #expect(outages(events.dropLast(), at: 900) == ["10-12", "12-900…"])
+        #expect(outages(events, at: 9_000, loadEnds: 12) == ["10-12"], "nothing was offered any more")
+    }
+
+    @Test func paymentsThatAreRefusedAtOnce() {
+        let refusals = (1...40).flatMap { (tenth: UInt64) in [(tenth * 100, Event.offered), (tenth * 100 + 1, .failed)]
+        }
+        #expect(outages(refusals + [(4_100, .offered), (4_102, .served)], at: 9_000) == ["100-4102"])
+        #expect(outages(refusals + [(8_000, .offered), (8_002, .served)], at: 9_000) == ["100-4001"])
+    }
+
+    @Test func aShardThatIsOfferedNothingHasNone() {
+        #expect(outages([], at: 9_000) == [])
+        #expect(outages([(1, .offered), (3, .served), (8_000, .offered), (8_001, .served)], at: 9_000) == ["1-3"])
+        #expect(outages([(1, .offered), (3, .withdrawn)], at: 9_000) == ["1-3"])
+    }
+
+    @Test func onlyTheNetworksFailuresAreUnserved() {
+        func cause(_ outcome: Outcome, isBankTouched: Bool = false) -> Availability.Cause? {
+            let decision = Decision(
+                outcome: outcome, status: .decided, slot: 0, window: WindowID(1), index: LogIndex(1), shard: ShardID(1),
+                ledgerTime: .zero)
+            return Availability.Cause(.decided(decision), isBankTouched: isBankTouched)
+        }
+        let blaming: [Outcome] = [.debtorTimeout, .creditorTimeout, .debtorOffline, .creditorOffline]
+        #expect(Outcome.allCases.filter { cause($0) != nil } == blaming)
+        #expect(blaming.allSatisfy { cause($0, isBankTouched: true) == nil })
+        #expect(Availability.Cause(.refused(.overloaded), isBankTouched: true) == .refused)
+        #expect(Availability.Cause(.unknown, isBankTouched: true) == .unknown)
+    }
+
+    @Test func availabilityIsNeverRoundedUp() {
+        #expect(Availability(served: 999_999_999, unserved: [.refused: 1]).text == "99.999% (1 refused)")
+        #expect(Availability(served: 29, unserved: [.notSent: 71]).percent == "29%")
+        #expect(Availability(served: 7).text == "100%" && Availability().text == "-")
+    }
+}
