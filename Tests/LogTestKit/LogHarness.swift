@@ -163,17 +163,17 @@ package final class LogHarness {
         return found
     }
 
-    package func record(_ shard: ShardID, _ ordinal: UInt64, verify: Bool = false) -> StoredRecord? {
-        let token = requestRecords(shard, [ordinal], verify: verify)
+    package func record(_ shard: ShardID, _ ordinal: UInt64) -> StoredRecord? {
+        let token = requestRecords(shard, [ordinal])
         settle()
         return takeEvents().records(token).first
     }
 
     /// Requests payments and returns the token of the result. Nothing is read yet.
-    package func requestRecords(_ shard: ShardID, _ ordinals: [UInt64], verify: Bool = false) -> UInt64 {
+    package func requestRecords(_ shard: ShardID, _ ordinals: [UInt64]) -> UInt64 {
         let token = token()
         log.readRecords(
-            shard: shard, ordinals: ordinals.map { Ordinal($0) }[...], verify: verify, token: token, ops: &ops,
+            shard: shard, ordinals: ordinals.map { Ordinal($0) }[...], token: token, ops: &ops,
             events: &events)
         return token
     }

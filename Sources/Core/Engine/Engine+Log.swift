@@ -29,7 +29,9 @@ extension Engine {
         case .snapshotFailed(let shard, let index, let error): snapshotReceiver.unwritten(shard, index, error, in: self)
         case .checkpointDurable(let shard, let index): checkpointDurable(shard, index)
         case .checkpointFailed(let shard, let index, let error): checkpointFailed(shard, index, error)
-        case .checkpointDamaged(let shard, let index): emit(.checkpointDamaged, of: shard, ["index": "\(index)"])
+        case .checkpointDamaged(let shard, let index):
+            emit(.checkpointDamaged, of: shard, ["index": "\(index)"])
+            if let group = groups[shard], log.checkpoints(of: shard).isEmpty { takeCheckpoint(group) }
         case .damaged(let shard, let from, let through, let file, let offset):
             foundDamage(shard, from: from, through: through, file: file, offset: offset)
         case .holesFilled(let shard): holesFilled(shard)
@@ -47,6 +49,10 @@ extension Engine {
             isDiskFull = false
             emit(.diskRecovered, ["free_bytes": "\(bytes)"])
             sendNotices()
+        case .activeSegmentLost(let file):
+            fail(
+                "\(file) was removed, replaced or cut short while the node wrote to it, so it acknowledges no more. "
+                    + "If the file or its directory was only moved, move it back. Then start the node again")
         case .failed(let error):
             fail(
                 "the log cannot be written: \(error). What the page cache holds is unknown; the process ends. "

@@ -28,6 +28,7 @@ final class Housekeeping {
     func runIfDue(in engine: Engine) {
         guard isDue(engine.now) else { return }
         engine.log.checkFreeSpace(&engine.effects.disk)
+        engine.log.checkFiles(&engine.effects.disk)
         engine.watchClientReach()
         if engine.isDiskFull || engine.clientReach.isUnreached { transferAllLeaderships(in: engine) }
         for shard in engine.groups.clearing where shard.isReady && shard.missingRunRecords > 0 {

@@ -28,7 +28,8 @@ package struct DiskOperation: Sendable {
     package enum Kind: Sendable {
         /// Lists the names and sizes of the files. Leaves out names that `FileName` does not know. → `names`
         case list
-        /// Opens a file. With `create`, creates the file if it does not exist. → `done`
+        /// Opens a file. With `create`, creates the file if it does not exist. Without it, also fails with
+        /// `noFileCode` if the lane has the file open, and its path no longer leads to it. → `done`
         case open(FileName, create: Bool)
         /// Reserves `bytes` for the file, so that later writes need no new space. The reserved space reads as zeros.
         /// → `done`
@@ -77,6 +78,8 @@ package struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
         self.message = message
     }
 
+    /// `ENOENT` of Linux: no file has this name.
+    package static let noFileCode: Int32 = 2
     /// `ENOSPC` of Linux: the disk has no space.
     package static let noSpaceCode: Int32 = 28
     /// `EIO` of Linux: the device cannot read the sector. The log treats the content of the sector as damaged.

@@ -19,6 +19,8 @@ struct DiskRequests {
         case spareStep(isLast: Bool)
         case spareFilled(through: Int)
         case freeSpace
+        case activeOpened(UInt64)
+        case listed(through: UInt64)
         case readPart(job: UInt64, part: Int)
         case table(segment: UInt64)
         case tableWindow(search: UInt64)

@@ -77,8 +77,6 @@ package struct StoredRecord: Hashable, Sendable {
     package var ledgerTime: WallTime
     package var window: WindowID
     package var instruction: Instruction
-    /// Whether the log checked the checksum of the whole entry.
-    package var verified: Bool
 }
 
 extension StoredRecord: WireValue {
@@ -98,7 +96,6 @@ extension StoredRecord: WireValue {
         ledgerTime = try reader.id()
         window = try reader.id()
         instruction = try reader.raw(Instruction.size).loadUnaligned(as: Instruction.self)
-        verified = true
     }
 }
 
@@ -158,6 +155,8 @@ package enum LogEvent: Sendable {
     case diskFull(freeBytes: UInt64)
     /// The disk has enough space again.
     case diskRecovered(freeBytes: UInt64)
+    /// The file of the active segment has lost its name or its end. The log reports nothing as durable any more.
+    case activeSegmentLost(FileName)
     /// A write or a sync failed. The process must end, because nobody knows whether the page cache still matches the
     /// disk.
     case failed(DiskError)

@@ -27,6 +27,8 @@ extension NodeLog {
         case .spareStep(let isLast): spareStepped(spare.stepped(result, isLast: isLast, &disk), &events)
         case .spareFilled(let through): spareStepped(spare.wasFilled(through: through, result, &disk), &events)
         case .freeSpace: freeSpaceMeasured(result, &events)
+        case .activeOpened(let segment): activeOpened(segment, result, &events)
+        case .listed(let newest): listed(through: newest, result, &events)
         case .readPart(let job, let part): readPart(job, part, result, &events)
         case .table(let segment): tableRead(segment, result, &events)
         case .tableWindow(let search): windowRead(search, result, &events)

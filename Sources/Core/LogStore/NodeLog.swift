@@ -62,6 +62,7 @@ package struct NodeLog {
     var roll = Roll.none
     var expiry: Expiry?
     var space: DiskSpace
+    var fileCheck = FileCheck()
     var reads = ReadsInFlight()
     var checked = CheckedEntries()
     var snapshot: IncomingSnapshot?

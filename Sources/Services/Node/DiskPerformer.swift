@@ -64,7 +64,8 @@ struct DiskPerformer: ~Copyable {
     private mutating func run(_ kind: DiskOperation.Kind) throws(DiskError) -> DiskCompletion.Result {
         switch kind {
         case .list: return .names(try list())
-        case .open(let name, let create): try files.descriptor(name, create: create)
+        case .open(let name, create: true): try files.descriptor(name, create: true)
+        case .open(let name, create: false): try checkName(name)
         case .preallocate(let name, let bytes):
             let file = try files.descriptor(name)
             try check(suanpan_reserve_space(file, bytes), "cannot reserve \(bytes) bytes for", name)
@@ -95,6 +96,15 @@ struct DiskPerformer: ~Copyable {
         case .close(let name): files.close(name)
         }
         return .done
+    }
+
+    /// Checks that the next start would find the very file that this thread has open.
+    private mutating func checkName(_ name: FileName) throws(DiskError) {
+        var (opened, named) = (stat(), stat())
+        let file = try files.descriptor(name)
+        let isFound = fstat(file, &opened) == 0 && stat("\(directory.path)/\(name)", &named) == 0
+        try check(isFound ? 0 : errno, "cannot find", name)
+        try check((opened.st_dev, opened.st_ino) == (named.st_dev, named.st_ino) ? 0 : ENOENT, "replaced:", name)
     }
 
     private mutating func forgetEverywhere(_ name: FileName) {

@@ -327,13 +327,10 @@ import Testing
         for reopened in [false, true] {
             if reopened { harness.recover() }
             for wanted in stride(from: 0, to: ordinal, by: 13) {
-                for verify in [false, true] {
-                    let record = harness.record(one, wanted, verify: verify)
-                    #expect(record?.instruction == instruction(wanted))
-                    #expect(record?.window == WindowID(7))
-                    #expect(record?.verified == true || !verify)
-                    #expect(record.map { $0.ledgerTime.rawValue == $0.index.rawValue * 1_000 } == true)
-                }
+                let record = harness.record(one, wanted)
+                #expect(record?.instruction == instruction(wanted))
+                #expect(record?.window == WindowID(7))
+                #expect(record.map { $0.ledgerTime.rawValue == $0.index.rawValue * 1_000 } == true)
             }
             let last = harness.record(one, ordinal - 1)
             #expect(last?.instruction == instruction(ordinal - 1))
@@ -385,7 +382,7 @@ import Testing
             return nil
         }
         func read(_ requests: [[UInt64]]) -> [[UInt64]] {
-            let tokens = requests.map { harness.requestRecords(one, $0, verify: true) }
+            let tokens = requests.map { harness.requestRecords(one, $0) }
             harness.settle()
             let events = harness.takeEvents()
             return tokens.map { events.records($0).map(\.instruction.id.sequence) }
@@ -410,15 +407,14 @@ import Testing
         #expect(read == [(2...4).map { sample($0, 1) }])
     }
 
-    @Test func aDamagedRecordShowsWhenItIsVerified() throws {
+    /// The entry has over 16 KiB. The bit is in its header, which has window and time, or in the payment.
+    @Test(arguments: Array(stride(from: 8, to: 64, by: 4)) + [64 + 2 * 128 + 90])
+    func noPaymentComesFromUncheckedBytes(offset: Int) throws {
         let harness = LogHarness.fresh()
         harness.write { $0.append([ledgerEntry(1, 1, records: 200, ordinal: 0)], shard: one) }
         let record = try #require(harness.disk.anatomy().entry(one, 1))
-        harness.disk.flip(.segment(1), at: record.payloadOffset + 64 + 2 * 128 + 90)
-        let unverified = harness.record(one, 2)
-        #expect(unverified?.instruction != instruction(2) && unverified?.verified == false)
-        let verified = harness.record(one, 2, verify: true)
-        #expect(verified == nil)
+        harness.disk.flip(.segment(1), at: record.payloadOffset + offset)
+        #expect(harness.record(one, 2) == nil)
         #expect(harness.log.holes(of: one) == [IndexRange(from: LogIndex(1), through: LogIndex(1))])
     }
 }

@@ -56,7 +56,7 @@ import Testing
         #expect(found == indexes.map { entry($0) }, sourceLocation: sourceLocation)
         for index in indexes where index % 7 != 0 {
             for slot in 0..<2 {
-                let record = harness.record(one, ordinal(index) + UInt64(slot), verify: slot == 1)
+                let record = harness.record(one, ordinal(index) + UInt64(slot))
                 #expect(
                     record?.index == LogIndex(index) && record?.slot == slot
                         && record?.instruction == instruction(ordinal(index) + UInt64(slot)),
@@ -155,7 +155,7 @@ import Testing
         #expect(recovered.holes.isEmpty && recovered.raft.holeIndex == nil && recovered.raft.lastIndex == LogIndex(121))
         if isSealed {
             // Payloads of sealed segments are not read at the start.
-            #expect(harness.record(one, ordinal(44), verify: true) == nil)
+            #expect(harness.record(one, ordinal(44)) == nil)
         }
         #expect(missing(harness) == [range(44, 44)])
         expectReadable(harness, 1...43)

@@ -92,7 +92,7 @@ final class DuplicateCheck {
             let token = engine.token()
             reads[token] = Read(check: check)
             engine.log.readRecords(
-                shard: check.shard.shard, ordinals: check.ordinals, verify: check.needsVerified,
+                shard: check.shard.shard, ordinals: check.ordinals,
                 token: token, ops: &engine.effects.disk, events: &engine.logEvents.waiting)
         }
     }
@@ -106,10 +106,6 @@ final class DuplicateCheck {
         let sender = engine.connections[check.request.reply.connection]?.authority
         for ((_, record), original) in zip(check.open, originals) {
             let status = ShardLedger.compare(new: record, stored: original.instruction)
-            if status != .duplicate, !original.verified {
-                check.needsVerified = true
-                break
-            }
             if status == .chooseAnotherSequence, !check.isDecoy {
                 guard fingerprint(original.instruction.id) == fingerprint(record.id) else {
                     // According to the ledger, the record at this position has the same fingerprint as the submitted
@@ -213,7 +209,7 @@ final class DuplicateCheck {
         let token = engine.token()
         inquiries[token] = inquiry
         engine.log.readRecords(
-            shard: shard, ordinals: ordinals.prefix { $0 < clearing.ledger.nextOrdinal }, verify: true, token: token,
+            shard: shard, ordinals: ordinals.prefix { $0 < clearing.ledger.nextOrdinal }, token: token,
             ops: &engine.effects.disk, events: &engine.logEvents.waiting)
     }
 

@@ -26,9 +26,6 @@ final class PendingCheck {
     var open: ArraySlice<(position: Int, record: Instruction)> = []
     /// The ordinals of their originals.
     private(set) var ordinals: ArraySlice<Ordinal> = []
-    /// Whether the log must check the bytes that it reads. Before the leader reports a difference between two records,
-    /// it must be sure that the disk has returned the right bytes. The same holds before it returns them.
-    var needsVerified: Bool
     /// Number of repeated payments in a submit.
     private(set) var repeats = 0
     /// The entry that has the submitted records.
@@ -41,7 +38,6 @@ final class PendingCheck {
         self.shard = shard
         self.kind = kind
         self.decisions = decisions
-        needsVerified = kind == .fetch
         shard.searches += 1
     }
 

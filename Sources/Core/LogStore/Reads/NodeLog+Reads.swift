@@ -39,15 +39,12 @@ extension NodeLog {
     ///
     /// The event brings the payments that are in the same entry as the first one, so request the others afterwards. The
     /// log reads the entry once for all who wait for it, and checks its checksum.
-    ///
-    /// Without `verify`, the log reads less of a large entry if only one of its payments is wanted: the header and the
-    /// payment. It does not check these bytes. If the payments then seem to differ, read again with `verify`.
     package mutating func readRecords(
-        shard: ShardID, ordinals: ArraySlice<Ordinal>, verify: Bool = false, token: UInt64, ops: inout [DiskOperation],
+        shard: ShardID, ordinals: ArraySlice<Ordinal>, token: UInt64, ops: inout [DiskOperation],
         events: inout [LogEvent]
     ) {
         defer { disk.drain(to: &ops) }
-        start(ReadRequest(shard: shard, content: .records(ordinals, verify: verify), token: token), &events)
+        start(ReadRequest(shard: shard, content: .records(ordinals), token: token), &events)
     }
 
     /// Starts a read. If the read had to wait for a table, starts it again when the table is in memory.
@@ -55,7 +52,7 @@ extension NodeLog {
         switch read.content {
         case .entries(let from, let maxBytes): readEntries(read, from, maxBytes: maxBytes, &events)
         case .past(let ordinal, let maxBytes): readPast(read, ordinal, maxBytes: maxBytes, &events)
-        case .records(let ordinals, let verify): readRecords(read, ordinals, verify: verify, &events)
+        case .records(let ordinals): readRecords(read, ordinals, &events)
         }
     }
 
@@ -63,7 +60,7 @@ extension NodeLog {
         guard let job = reads.take(part, of: id, result, synced: batches.synced, &disk) else { return }
         switch job.request.content {
         case .entries, .past: finishEntries(job, &events)
-        case .records(let ordinals, let isWhole): finishRecords(job, ordinals, isWhole: isWhole, &events)
+        case .records: finishRecords(job, &events)
         }
     }
 
@@ -169,9 +166,8 @@ extension NodeLog {
 
     // MARK: - Payments
 
-    private mutating func readRecords(
-        _ read: ReadRequest, _ ordinals: ArraySlice<Ordinal>, verify: Bool, _ events: inout [LogEvent]
-    ) {
+    private mutating func readRecords(_ read: ReadRequest, _ ordinals: ArraySlice<Ordinal>, _ events: inout [LogEvent])
+    {
         guard let ordinal = ordinals.first else { return events.append(.readFailed(token: read.token, .notFound)) }
         let slot = slot(read.shard)
         if let entry = staged.entry(of: read.shard, with: ordinal) {
@@ -188,39 +184,23 @@ extension NodeLog {
             let address = LogAddress(segment: extent.segment, offset: Int(ref.offset))
             if let payload = checked.find(address) { return take(ordinals, of: ref.index, payload, for: read, &events) }
             let offset = EntryHeader.recordOffset(Int(ordinal.rawValue - ref.firstOrdinal))
-            let record = offset..<offset + Instruction.size
-            guard record.upperBound <= ref.length else { break }
-            let next = ordinals.dropFirst().first?.rawValue ?? .max
-            let isWhole = verify || ref.length <= Self.mergeGap || next < ref.endOrdinal
-            if isWhole, !reads.wait(read, for: address) { return }
-            let ranges = isWhole ? [0..<Int(ref.length)] : [0..<EntryHeader.size, record]
-            let parts = ranges.map {
-                ReadJob.Part(offset: Int(ref.offset) + $0.lowerBound, count: $0.count, refs: [ref])
-            }
-            var job = ReadJob(request: read, segment: extent.segment, parts: parts)
-            job.request.content = .records(ordinals, verify: isWhole)
+            guard offset + Instruction.size <= ref.length else { break }
+            guard reads.wait(read, for: address) else { return }
+            let part = ReadJob.Part(offset: Int(ref.offset), count: Int(ref.length), refs: [ref])
+            let job = ReadJob(request: read, segment: extent.segment, parts: [part])
             return reads.start(job, synced: batches.synced, &disk)
         }
         events.append(.readFailed(token: read.token, holes(of: read.shard).isEmpty ? .notFound : .damaged))
     }
 
-    private mutating func finishRecords(
-        _ job: ReadJob, _ ordinals: ArraySlice<Ordinal>, isWhole: Bool, _ events: inout [LogEvent]
-    ) {
+    private mutating func finishRecords(_ job: ReadJob, _ events: inout [LogEvent]) {
         let ref = job.parts[0].refs[0]
         let address = LogAddress(segment: job.segment, offset: Int(ref.offset))
-        let readers = isWhole ? reads.stopWaiting(for: address) : [job.request]
-        if isWhole, let payload = job.parts[0].bytes, payload.checksum == ref.checksum, payload.count == ref.length {
+        let readers = reads.stopWaiting(for: address)
+        if let payload = job.parts[0].bytes, payload.checksum == ref.checksum, payload.count == ref.length {
             checked.keep(payload, from: address)
             for read in readers { start(read, &events) }
             return
-        }
-        if !isWhole, let header = job.parts[0].bytes.flatMap({ EntryHeader.peek($0.bytes) }),
-            let bytes = job.parts[1].bytes, bytes.count == Instruction.size
-        {
-            let slot = Int(ordinals[ordinals.startIndex].rawValue - ref.firstOrdinal)
-            let record = StoredRecord(header, ref.index, slot, bytes, at: 0, verified: false)
-            return events.append(.records(token: job.request.token, [record]))
         }
         if job.refusal == nil { found(damaged: ref, job, &events) }
         let failure = job.refusal.map { ReadFailure.disk($0) } ?? .damaged
@@ -238,21 +218,13 @@ extension NodeLog {
                 let slot = Int(truncatingIfNeeded: ordinal.rawValue &- header.firstOrdinal.rawValue)
                 guard (0..<header.recordCount).contains(slot) else { break }
                 let offset = EntryHeader.recordOffset(slot)
-                records.append(StoredRecord(header, index, slot, payload, at: offset, verified: true))
+                records.append(
+                    StoredRecord(
+                        index: index, slot: slot, ledgerTime: header.ledgerTime, window: header.windows.open,
+                        instruction: payload.bytes.loadUnaligned(fromByteOffset: offset, as: Instruction.self)))
             }
         }
         events.append(
             records.isEmpty ? .readFailed(token: read.token, .notFound) : .records(token: read.token, records))
-    }
-}
-
-extension StoredRecord {
-    /// The payment in `bytes` at `offset`. Its position in the entry is `slot`.
-    fileprivate init(
-        _ header: EntryHeader, _ index: LogIndex, _ slot: Int, _ bytes: Slab, at offset: Int, verified: Bool
-    ) {
-        self.init(
-            index: index, slot: slot, ledgerTime: header.ledgerTime, window: header.windows.open,
-            instruction: bytes.bytes.loadUnaligned(fromByteOffset: offset, as: Instruction.self), verified: verified)
     }
 }

@@ -81,13 +81,18 @@ extension NodeLog {
         }
         guard failure == .damaged, let info = segments.info(of: segment) else { return }
         dropSummary(of: info)
+        loseEntries(of: segment, at: info.size - TableFooter.size, &events)
+    }
+
+    /// Makes holes of all entries of a segment, because of damage at this offset.
+    mutating func loseEntries(of segment: UInt64, at offset: Int, _ events: inout [LogEvent]) {
         for slot in shards.indices {
             for extent in logs[slot].index.extents where extent.segment == segment {
                 logs[slot].lose(IndexRange(from: extent.first, through: extent.last))
                 events.append(
                     .damaged(
-                        shards[slot], from: extent.first, through: extent.last, file: .segment(segment),
-                        offset: info.size - TableFooter.size))
+                        shards[slot], from: extent.first, through: extent.last, file: .segment(segment), offset: offset)
+                )
             }
         }
     }

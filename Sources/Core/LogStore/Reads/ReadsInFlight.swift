@@ -7,8 +7,7 @@ struct ReadRequest {
         case entries(from: LogIndex, maxBytes: Int)
         /// Entries too, but from the one that contains this payment.
         case past(Ordinal, maxBytes: Int)
-        /// `verify` says whether to read the whole entry that contains the payments, and to check its checksum.
-        case records(ArraySlice<Ordinal>, verify: Bool)
+        case records(ArraySlice<Ordinal>)
     }
 
     var shard: ShardID

@@ -50,6 +50,13 @@ extension NodeLog {
         logs = recovery.shards.map { ShardLog($0) }
         segments = recovery.segments
         active = recovery.active
+        active.ending = recovery.ending
+        switch active.ending {
+        case .sealed(let size): if size == spare.size { spare.adopt() }
+        // A spare with a later number shows the loss too.
+        case .lost(let next) where recovery.spare?.number == next: break
+        case .open, .short, .lost: disk.emit(.remove(.spareSegment), .background, .ignore)
+        }
         batches = WriteBatchesInFlight(generation: recovery.highestGeneration + 1, lastNumber: recovery.lastBatch)
         if active.number == 0 {
             // Create the first segment before the first generation is saved. So if the identity file names a generation
@@ -61,17 +68,21 @@ extension NodeLog {
         }
     }
 
-    mutating func writeIdentity() {
+    mutating func writeIdentity(then waiter: DiskRequests.Waiter = .identityNamed) {
         let file = FileName.identityTemporary
         let identity = Slab(owner.identityFile(generation: batches.generation))
         disk.emit(.open(file, create: true), .write, .logWrite)
         disk.emit(.write(file, offset: 0, [identity]), .write, .logWrite)
         disk.emit(.sync(file), .write, .logWrite)
         disk.emit(.rename(from: file, to: .identity), .write, .logWrite)
-        disk.emit(.syncDirectory, .write, .identityNamed)
+        disk.emit(.syncDirectory, .write, waiter)
     }
 
     mutating func identityNamed() {
+        if active.ending == .short {
+            disk.emit(.preallocate(.segment(active.number), bytes: UInt64(active.size)), .write, .logWrite)
+            segments.note(fileSize: active.size, of: active.number)
+        }
         // Recovery may have read bytes that were only in the page cache, because the process before died before its
         // sync. Sync them now, before the log relies on them.
         disk.emit(.sync(.segment(active.number)), .write, .recoveredSynced)
@@ -83,7 +94,14 @@ extension NodeLog {
         active.opening = WriteBatchHeader.generationOpeningFlag
         if active.end == FileHeader.bytes { active.opening |= WriteBatchHeader.segmentOpeningFlag }
         prepareSpare()
-        flush()
+        switch active.ending {
+        case .open, .short: return flush()
+        case .sealed: roll = .draining
+        case .lost:
+            segments.seal(nil)
+            roll = .awaitingSpare
+        }
+        advanceRoll()
     }
 
     /// The first batch of this generation is durable, and the log takes appends from now on. If recovery truncated a

@@ -5,13 +5,14 @@ import SuanpanWire
 /// Reads a data directory, one disk operation at a time, and rebuilds the log of every shard.
 ///
 /// ```
-/// list of files ──▶ identity ──▶ headers of the checkpoints ──▶ segments, oldest first (SegmentReader, ShardReplay)
+/// list of files ──▶ identity ──▶ headers of spare and checkpoints ──▶ segments, oldest first (SegmentReader)
 ///               ──▶ memberships that are not in memory yet ──▶ `events`, and the log continues from the other values
 /// ```
 final class Recovery {
     private enum Step {
         case listing
         case identity
+        case spareHeader
         case checkpointHeader
         case segment
         case memberships
@@ -24,6 +25,10 @@ final class Recovery {
     private(set) var segments: SegmentCatalog
     /// The newest segment. Its number is 0 if the directory never had a log.
     private(set) var active = ActiveSegment()
+    private(set) var ending = LogEnding.open
+    /// The header of the spare segment, if that file is there and has its whole size.
+    private(set) var spare: FileHeader?
+    private var spareSize: Int?
     /// The number of the last batch, and the highest generation that any file names.
     private(set) var lastBatch: UInt64 = 0
     private(set) var highestGeneration: UInt64 = 0
@@ -66,6 +71,7 @@ final class Recovery {
         switch step {
         case .listing: if case .names(let files) = result { takeList(files, &disk) }
         case .identity: try takeIdentity(bytes ?? .empty, &disk)
+        case .spareHeader: takeSpare(bytes ?? .empty, &disk)
         case .checkpointHeader: takeCheckpoint(bytes ?? .empty, &disk)
         case .segment: if let content = try reader?.take(bytes, &disk) { takeSegment(content, &disk) }
         case .memberships:
@@ -88,7 +94,8 @@ final class Recovery {
             case .segment(let number): segmentFiles.append((number, Int(file.size)))
             case .checkpoint(let shard, let index):
                 if slots[shard] != nil { checkpointFiles.append((shard, index, file.size)) }
-            case .spareSegment, .checkpointTemporary, .snapshotIncoming, .identityTemporary:
+            case .spareSegment: spareSize = Int(file.size)
+            case .checkpointTemporary, .snapshotIncoming, .identityTemporary:
                 disk.emit(.remove(file.name), .read, .ignore)
             case .identity, .map, .mapTemporary, .run, .runTemporary: break
             }
@@ -99,7 +106,7 @@ final class Recovery {
         if files.contains(where: { $0.name == .identity }) {
             read(.identity, .identity, count: 2 * FileHeader.bytes, &disk)
         } else {
-            readCheckpoint(&disk)
+            readSpare(&disk)
         }
     }
 
@@ -110,6 +117,17 @@ final class Recovery {
             highestGeneration = header.number
             isGenerationKnown = true
         }
+        readSpare(&disk)
+    }
+
+    private func readSpare(_ disk: inout DiskRequests) {
+        guard spareSize != nil else { return readCheckpoint(&disk) }
+        read(.spareHeader, .spareSegment, count: FileHeader.bytes, &disk)
+    }
+
+    private func takeSpare(_ bytes: Slab, _ disk: inout DiskRequests) {
+        let header = FileHeader(bytes.bytes, magic: Layout.segmentMagic)
+        if let header, header.owner == owner, header.size <= spareSize ?? 0 { spare = header }
         readCheckpoint(&disk)
     }
 
@@ -138,7 +156,8 @@ final class Recovery {
         guard let (number, size) = segmentFiles.first else { return readMemberships(&disk) }
         step = .segment
         reader = SegmentReader(
-            number, fileSize: size, following: segmentFiles.dropFirst().first?.number, lastBatch: lastBatch,
+            number, fileSize: size, usualSize: segments.options.segmentBytes,
+            following: segmentFiles.dropFirst().first?.number, lastBatch: lastBatch,
             owner: owner, checkpoints: newestCheckpoints, &disk)
     }
 
@@ -152,6 +171,7 @@ final class Recovery {
         }
         let keepsTable = if case .summary = content { false } else { true }
         segments.open(number, size: reader.size, keepsTable: keepsTable)
+        segments.note(fileSize: reader.fileSize, of: number)
         if reader.isTableDamaged {
             damages.append(
                 .damaged(
@@ -174,8 +194,12 @@ final class Recovery {
         case .batches(let resolution, let generation):
             if reader.isNewest {
                 active = ActiveSegment(number: number, size: reader.size, resolution, shards: shards.map(\.shard))
+                ending = LogEnding(reader, resolution, spare: spare)
             }
             for item in resolution.items { replay(item, segment: number) }
+            if case .lost = ending {
+                replay(.damage(offset: resolution.end, shards: .all, hardShards: .all), segment: number)
+            }
             if !reader.isNewest { segments.seal(nil) }
             lastBatch = resolution.lastBatch
             // In a payment that was not written completely, a client may have forged a batch header of any generation.

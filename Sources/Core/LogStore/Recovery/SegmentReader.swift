@@ -37,7 +37,11 @@ struct SegmentReader {
     private(set) var isTableDamaged = false
 
     var number: UInt64 { scan.number }
+    /// The size that the file should have, and the one that it has.
     var size: Int { scan.size }
+    let fileSize: Int
+    /// Where the batches end, according to the footer; `nil` = it has none.
+    var sealedAt: Int? { footer?.end }
     var isNewest: Bool { following == nil }
 
     private var owner: NodeIdentity { scan.owner }
@@ -60,16 +64,18 @@ struct SegmentReader {
     private var regions: [Resolution.Region] = []
 
     /// - Parameters:
+    ///   - usualSize: what the file should have at least, if its header is damaged.
     ///   - following: the number of the next segment, or `nil` if this is the newest segment.
     ///   - checkpoints: the index of each shard's newest checkpoint, or 0.
     init(
-        _ number: UInt64, fileSize: Int, following: UInt64?, lastBatch: UInt64, owner: NodeIdentity,
+        _ number: UInt64, fileSize: Int, usualSize: Int, following: UInt64?, lastBatch: UInt64, owner: NodeIdentity,
         checkpoints: [ShardID: LogIndex], _ disk: inout DiskRequests
     ) {
         self.following = following
+        self.fileSize = fileSize
         self.lastBatch = lastBatch
         self.checkpoints = checkpoints
-        scan = SegmentScan(number: number, size: fileSize, owner: owner)
+        scan = SegmentScan(number: number, size: max(fileSize, usualSize), owner: owner)
         read(.segmentHeader, offset: 0, count: FileHeader.bytes, &disk)
     }
 
@@ -107,17 +113,15 @@ struct SegmentReader {
             // segment can still be used, because each batch contains its own address.
             if header.number == number { scan.size = header.size }
         }
-        if isNewest {
-            readWindow(&disk)
-        } else {
-            read(.tableFooter, offset: max(0, size - TableFooter.size), count: TableFooter.size, &disk)
-        }
+        read(.tableFooter, offset: size - TableFooter.size, count: TableFooter.size, &disk)
     }
 
     // MARK: - The table
 
     private mutating func takeFooter(_ bytes: Slab, _ disk: inout DiskRequests) {
         footer = TableFooter(bytes.bytes, cluster: owner.cluster, segment: number, size: size)
+        // The table of the newest segment may be half written.
+        if isNewest { return readWindow(&disk) }
         guard let footer else { return scanInstead(&disk) }
         limit = footer.end
         readSummary(Self.summaryGuess, footer, &disk)
@@ -218,5 +222,10 @@ struct SegmentReader {
         return nil
     }
 
-    private func resolve() -> Resolution { scan.resolve(lastBatch: lastBatch, isSealed: !isNewest, limit: limit) }
+    private func resolve() -> Resolution {
+        let resolution = scan.resolve(lastBatch: lastBatch, isSealed: !isNewest, limit: limit)
+        guard isNewest, let sealedAt, resolution.end < sealedAt else { return resolution }
+        // All batches were durable when the footer was written, so this is no torn tail.
+        return scan.resolve(lastBatch: lastBatch, isSealed: true, limit: sealedAt)
+    }
 }

@@ -12,10 +12,14 @@ struct ActiveSegment {
     private(set) var end = 0
     /// The flags of the next batch, if this batch has to begin with an opening. Otherwise 0.
     var opening: UInt16 = 0
+    /// How recovery has found it.
+    var ending = LogEnding.open
     /// The headers of all records in the segment.
     private var table = WireWriter()
     private var tableFlags: UInt32 = 0
 
+    /// The number of the next segment.
+    var successor: UInt64 { if case .lost(let next) = ending { next } else { number + 1 } }
     /// The address of the next batch.
     var address: LogAddress { LogAddress(segment: number, offset: end) }
 

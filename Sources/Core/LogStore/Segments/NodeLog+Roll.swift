@@ -4,7 +4,7 @@ import SuanpanFileFormats
 /// segment is durable before the next segment gets its first batch.
 enum Roll: Hashable {
     case none
-    /// Waits for the batches in flight.
+    /// Waits for the batches in flight, and for the spare: a sealed segment without one shows a loss (`LogEnding`).
     case draining
     /// Waits until the table is durable.
     case sealing
@@ -18,7 +18,7 @@ extension NodeLog {
     /// Continues the change to the next segment, as far as the completed disk operations allow.
     mutating func advanceRoll() {
         switch roll {
-        case .draining where batches.isEmpty:
+        case .draining where batches.isEmpty && spare.isReady:
             roll = .sealing
             let file = FileName.segment(active.number)
             if let (slab, offset) = active.sealedTable(cluster: cluster, lastBatch: batches.lastNumber) {
@@ -29,7 +29,7 @@ extension NodeLog {
         // the log writes to the segment before them.
         case .awaitingSpare where spare.isReady && (active.number > 0 || spare.isWhole):
             roll = .renaming
-            spare.become(active.number + 1, &disk)
+            spare.become(active.successor, &disk)
         case .awaitingSpare where spare.isMissing: prepareSpare()
         default: break
         }
@@ -45,7 +45,7 @@ extension NodeLog {
     mutating func segmentNamed() {
         roll = .none
         let isFirst = active.number == 0
-        active = ActiveSegment(number: active.number + 1, size: options.segmentBytes)
+        active = ActiveSegment(number: active.successor, size: options.segmentBytes)
         segments.open(active.number, size: active.size)
         if isFirst { return writeIdentity() }
         active.opening = WriteBatchHeader.segmentOpeningFlag
@@ -56,7 +56,7 @@ extension NodeLog {
 
     mutating func prepareSpare() {
         spare.prepare(
-            FileHeader(magic: Layout.segmentMagic, owner: owner, number: active.number + 1, size: spare.size), &disk)
+            FileHeader(magic: Layout.segmentMagic, owner: owner, number: active.successor, size: spare.size), &disk)
     }
 
     /// Continues to fill the spare segment with zeros, if the zeros are behind. Only one piece is in flight at a time,

@@ -4,6 +4,8 @@ import SuanpanClearingModel
 struct SegmentInfo {
     var number: UInt64
     var size: Int
+    /// Less than `size` if the file is known to be cut short. 0 if it is known to be missing.
+    var fileSize: Int
     /// The highest entry of each shard in the segment, or 0 if the shard has no entries there. Truncated entries count
     /// too.
     var highest: [LogIndex]
@@ -26,7 +28,7 @@ struct SegmentCatalog {
     /// The segments whose tables were loaded from disk. The segment that was used last is at the end.
     private var loaded: [UInt64] = []
     private let slots: ShardSlots
-    private let options: NodeLog.Options
+    let options: NodeLog.Options
 
     init(slots: ShardSlots, options: NodeLog.Options) {
         self.slots = slots
@@ -36,7 +38,7 @@ struct SegmentCatalog {
     /// Adds a newer segment, which has no records yet. `keepsTable` is false if `add` will not get all of them.
     mutating func open(_ number: UInt64, size: Int, keepsTable: Bool = true) {
         let highest = Array(repeating: LogIndex.zero, count: slots.count)
-        infos.append(SegmentInfo(number: number, size: size, highest: highest, isSealed: false))
+        infos.append(SegmentInfo(number: number, size: size, fileSize: size, highest: highest, isSealed: false))
         if keepsTable { tables[number] = SegmentTable(shardCount: slots.count) }
         if let old = infos.dropLast(recent).last, old.footer != nil, !loaded.contains(old.number) {
             tables[old.number] = nil
@@ -59,6 +61,10 @@ struct SegmentCatalog {
     mutating func seal(_ footer: TableFooter?) {
         infos[infos.count - 1].isSealed = true
         infos[infos.count - 1].footer = footer
+    }
+
+    mutating func note(fileSize: Int, of segment: UInt64) {
+        infos[infos.partitionPoint { $0.number < segment }].fileSize = fileSize
     }
 
     /// O(log segments).

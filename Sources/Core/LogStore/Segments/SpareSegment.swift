@@ -41,8 +41,12 @@ struct SpareSegment {
         disk.emit(.open(.spareSegment, create: true), .background, .spareStep(isLast: false))
         disk.emit(.preallocate(.spareSegment, bytes: UInt64(size)), .background, .spareStep(isLast: false))
         disk.emit(.write(.spareSegment, offset: 0, [Slab(header.encoded())]), .background, .spareStep(isLast: false))
-        disk.emit(.sync(.spareSegment), .background, .spareStep(isLast: true))
+        disk.emit(.sync(.spareSegment), .background, .spareStep(isLast: false))
+        disk.emit(.syncDirectory, .background, .spareStep(isLast: true))
     }
+
+    /// Takes the file that an earlier process has prepared.
+    mutating func adopt() { (state, filled) = (.ready, FileHeader.bytes) }
 
     /// Handles a finished step of the creation.
     /// - Returns: the error, if the file could not be created.

@@ -209,6 +209,27 @@ final class SimulatedDisk: DiskView {
         return harm.isEmpty ? nil : harm.joined(separator: ", ")
     }
 
+    /// Removes a file, empties it, or cuts it short. A node without its identity or without any segment refuses to
+    /// start, so these stay. Returns `nil` if there is no file.
+    func loseFile(_ random: inout SeededRandom) -> String? {
+        let segments = names.filter { $0.isSegment && $0 != .spareSegment }
+        let others = names.filter { if case .checkpoint = $0 { true } else { $0 == .map || $0 == .spareSegment } }
+        guard let newest = segments.last else { return nil }
+        let name = random.oneIn(2) ? newest : random.pick(segments + others)
+        if case .checkpoint = name { harmedCheckpoints.append(name) }
+        if random.oneIn(3), segments != [name] {
+            files[name] = nil
+            return "\(name) removed"
+        }
+        // A cut between two writes leaves nothing that looks damaged.
+        let file = files[name]!
+        let anywhere = Int(random.below(UInt64(max(file.count, 1))))
+        let between = file.settled.randomElement(using: &random)?.lowerBound ?? 0
+        let count = random.pick([0, anywhere, anywhere, between, between])
+        file.shorten(to: count)
+        return "\(name) cut at \(count)"
+    }
+
     /// Damages, shortens or removes one of the runs. Most keys are in the large ones, so they are hit more often.
     func damageRun(_ kind: DiskDamage, _ random: inout SeededRandom) -> String? {
         let runs = names.filter { if case .run = $0 { !files[$0]!.settled.isEmpty } else { false } }

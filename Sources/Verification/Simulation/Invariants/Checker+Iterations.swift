@@ -50,8 +50,8 @@ extension Checker {
         if let before {
             report(NothingGoesBack.self, nothingGoesBack.turned(iteration, before: before))
         } else {
-            report(
-                KeptOverRestarts.self, keptOverRestarts.started(iteration, held: heldCommitted(of: now.shard, track)))
+            let held = track.committedBeforeLoss.removeValue(forKey: now.shard) ?? heldCommitted(of: now.shard, track)
+            report(KeptOverRestarts.self, keptOverRestarts.started(iteration, held: held))
             report(NothingGoesBack.self, nothingGoesBack.started(iteration, durable: track.durableVotes[shard].term))
             // After its recovery grant this replica may contradict its forgotten vote. `ElectionSafety` and
             // `LeaderCompleteness` check that the forgotten vote was worthless by then.

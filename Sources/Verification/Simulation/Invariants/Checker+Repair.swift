@@ -37,6 +37,14 @@ extension Checker {
         return true
     }
 
+    /// A file of a stopped node is gone or short. Call this before `damaged`, which reads the disk again.
+    func rememberCommitted(on node: NodeID) {
+        guard let track = track(node) else { return }
+        for shard in shards where track.committedBeforeLoss[shard] == nil {
+            track.committedBeforeLoss[shard] = heldCommitted(of: shard, track)
+        }
+    }
+
     /// The last committed entry that is durable on the node's disk.
     func heldCommitted(of shard: ShardID, _ track: NodeTrack) -> (index: LogIndex, term: Term)? {
         let reference = references[shard.position]

@@ -8,7 +8,7 @@ struct KeptOverRestarts: Invariant {
     private(set) var tally = Tally()
 
     /// The first inspection of a group after its process started. `held` is the last committed entry on the disk, as
-    /// the audit's decoder reads it.
+    /// the audit's decoder reads it, or as it read it before a file was lost.
     mutating func started(_ iteration: GroupIteration, held: (index: LogIndex, term: Term)?) -> String? {
         guard let held else { return nil }
         tally.checks += 1

@@ -44,6 +44,8 @@ final class NodeTrack {
     var isDamaged = false
     /// For each shard, the last entry that the disk may have contained when it was damaged.
     var heldWhenHarmed: [LogIndex]
+    /// The last committed entry of each shard that the disk had before it lost a file, until the replica starts again.
+    var committedBeforeLoss: [ShardID: (index: LogIndex, term: Term)] = [:]
     /// The disk was damaged at some time, or has entries that its shard has lost. The effects may appear late.
     var wasDamaged = false
     /// Whether a peer has ever sent this replica a snapshot.

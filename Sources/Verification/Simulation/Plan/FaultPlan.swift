@@ -9,7 +9,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case resetLinks, halfOpen, slow
     case clock, clocksLeap, clockDrift, clocksBack, clocksWrongAtStart, days
     case diskStall, slowDisk, slowReads, failWrite, failSync, diskFull
-    case damage, runDamage, wipe, emptied
+    case damage, runDamage, lostFile, wipe, emptied
     case restart, transfer
     case burst, garbage, slowReader
     case addNode, decommission, rebalance, cancel, death, unmount, comeBack

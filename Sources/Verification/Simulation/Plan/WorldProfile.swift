@@ -21,7 +21,11 @@ package enum WorldProfile: String, CaseIterable, Sendable {
     fileprivate var faultKinds: [FaultKind] {
         switch self {
         case .consensus: [.hunt, .hunt, .isolate, .split, .oneWay, .powerOff, .pause, .transfer, .wipe, .slowDisk]
-        case .damage: [.damage, .damage, .damage, .runDamage, .runDamage, .emptied, .crashPoint, .powerOff, .transfer]
+        case .damage:
+            [
+                .damage, .damage, .damage, .runDamage, .runDamage, .lostFile, .lostFile, .emptied, .crashPoint,
+                .powerOff, .transfer,
+            ]
         case .days: [.days, .clock, .clocksBack, .clocksWrongAtStart, .kill, .isolate]
         case .losses: []
         case .ledger: [.burst, .slowReads, .slowDisk, .kill, .resetLinks]

@@ -118,6 +118,13 @@ extension World {
         case .damage, .runDamage:
             moveVictims(fault)
             damage(fault, &random)
+        case .lostFile:
+            moveVictims(fault)
+            guard let victim = victim(&random) else { return }
+            crash(victim, power: true, downFor: fault.lasts)
+            guard let what = victim.disk.loseFile(&random) else { return }
+            checker.rememberCommitted(on: victim.node)
+            noteDamage(of: victim, .lostFile, what)
         case .wipe:
             moveVictims(fault)
             guard let victim = victim(&random) else { return }

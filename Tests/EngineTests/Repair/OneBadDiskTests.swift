@@ -1,0 +1,71 @@
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanFileFormats
+import SuanpanLogTestKit
+import Testing
+
+/// Node 3 is away while nodes 1 and 2 acknowledge payments. These idle, and lose power. Something happens to a file of
+/// node 2. Nodes 2 and 3 start, and node 1 some seconds later.
+struct OneBadDiskTests {
+    enum Kind: CaseIterable { case activeSegment, sealedSegment, firstSegment, spare, checkpoint, run, identity, map }
+    enum Harm: CaseIterable { case cut, deleted, emptied, oneBit }
+
+    @Test(arguments: Kind.allCases, Harm.allCases)
+    func nothingIsLost(kind: Kind, harm: Harm) throws {
+        let runs = try RunScenario { $0.logOptions.segmentBytes = 256 << 10 }
+        let (cluster, nodes) = (runs.cluster, (1...3).map { NodeID($0) })
+        let disk = cluster.machine(nodes[1]).disk
+        // The founders of a test cluster get no file with the first map.
+        disk.put(.map, MapFile(try #require(cluster.machine(nodes[1]).engine).map).encoded)
+        cluster.kill(nodes[2])
+        try cluster.require(cluster.allGroupsAreLed)
+        var paid = try runs.scenario.pay(1...100)
+        // The last payments are in the active segment alone.
+        while paid.suffix(5).contains(where: { !disk.isInActiveSegment($0.0) }) {
+            paid += try runs.scenario.pay(UInt64(paid.count + 1)...UInt64(paid.count + 1))
+        }
+        cluster.run(milliseconds: 2_000)
+        for node in nodes.prefix(2) { cluster.kill(node, power: true) }
+
+        let file = try #require(disk.file(kind))
+        let place = min(disk.bytes(file).count / 2, 8_200)
+        switch harm {
+        case .cut: disk.edit(file) { $0.removeLast($0.count - place) }
+        case .deleted: disk.delete(file)
+        case .emptied: disk.put(file, [])
+        case .oneBit: disk.flip(file, at: place)
+        }
+
+        for node in nodes.suffix(2) { cluster.start(node) }
+        cluster.run(milliseconds: 4_000)
+        let mayHaveLostItsEnd = kind == .activeSegment && harm != .oneBit
+        if mayHaveLostItsEnd { #expect(cluster.leader(of: RunScenario.shard) == nil) }
+        if [.spare, .checkpoint, .run, .identity, .map].contains(kind) { #expect(cluster.allGroupsAreLed) }
+        cluster.start(nodes[0])
+        try cluster.require(cluster.allGroupsAreLed && cluster.isLevel, within: 30_000)
+        runs.scenario.expectKnown(paid)
+        cluster.expect(cluster.running.count { $0.engine?.unreadiness == [] } == 3, within: 60_000)
+        cluster.expect(cluster.isLevel && cluster.hashesAgree)
+    }
+}
+
+extension MemoryDisk {
+    fileprivate func file(_ kind: OneBadDiskTests.Kind) -> FileName? {
+        switch kind {
+        case .activeSegment: segmentNumbers.last.map { .segment($0) }
+        case .sealedSegment: segmentNumbers.dropLast().last.map { .segment($0) }
+        case .firstSegment: segmentNumbers.first.map { .segment($0) }
+        case .spare: .spareSegment
+        case .checkpoint: names.last { if case .checkpoint = $0 { true } else { false } }
+        case .run: names.first { if case .run = $0 { true } else { false } }
+        case .identity: .identity
+        case .map: .map
+        }
+    }
+
+    fileprivate func isInActiveSegment(_ payment: Instruction) -> Bool {
+        let id = withUnsafeBytes(of: payment.id) { Array($0) }
+        return file(.activeSegment).map { bytes($0).firstRange(of: id) != nil } ?? false
+    }
+}

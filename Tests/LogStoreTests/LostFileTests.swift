@@ -1,0 +1,107 @@
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+import SuanpanLogTestKit
+import SuanpanRaft
+import Testing
+
+/// Files that are short or missing, and the crashes that must not look like that.
+struct LostFileTests {
+    enum Loss: CaseIterable { case cutInBatch, cutBetweenBatches, emptied, removed, removedWithSpare, twoRemoved }
+
+    private let shard = ShardID(1)
+    private let harness = LogHarness.fresh(segmentBytes: 64 << 10)
+
+    /// Three segments, of which the last one has some entries.
+    init() {
+        while harness.log.lastAddress < LogAddress(segment: 3, offset: 24 << 10) { append(to: harness) }
+        harness.closeIdle()
+    }
+
+    private func append(to harness: LogHarness, settles: Bool = true) {
+        harness.log.append([sample(harness.log.lastIndex(of: shard).rawValue + 1, 1)], shard: shard)
+        if settles { harness.settle() }
+    }
+
+    private func cut(_ segment: UInt64, to size: Int) {
+        harness.disk.edit(.segment(segment)) { $0 = Array($0[..<size]) }
+    }
+
+    private func recovering(_ harness: LogHarness) throws -> Int {
+        try #require(harness.recover(), "\(harness.events)").count { $0.raft.fence.contains(.noVote) }
+    }
+
+    @Test(
+        "all replicas are recovering, also if the power fails at any step of the next start", arguments: Loss.allCases)
+    func aLostEnd(loss: Loss) throws {
+        switch loss {
+        case .cutInBatch: cut(3, to: (12 << 10) + 500)
+        case .cutBetweenBatches: cut(3, to: 12 << 10)
+        case .emptied: cut(3, to: 0)
+        case .removed: harness.disk.delete(.segment(3))
+        case .removedWithSpare: for name in [FileName.segment(3), .spareSegment] { harness.disk.delete(name) }
+        case .twoRemoved: for number: UInt64 in [2, 3] { harness.disk.delete(.segment(number)) }
+        }
+        var random = SeededRandom(seed: 1)
+        for steps in 0..<60 {
+            let copy = harness.copy()
+            copy.reopen()
+            for _ in 0..<steps { copy.step() }
+            copy.disk.losePower(&random)
+            #expect(try recovering(copy) == 3, "after \(steps) steps")
+            // The old loss does not fence the replicas again, once they have recovered.
+            for shard in copy.log.shards { copy.log.setFence([], shard: shard) }
+            append(to: copy)
+            #expect(try recovering(copy) == 0, "after \(steps) steps")
+        }
+    }
+
+    @Test func whatLosesNoEndFencesNobody() throws {
+        let last = harness.log.lastIndex(of: shard)
+        cut(3, to: harness.log.lastAddress.offset + 4_096)
+        cut(2, to: 20_000)
+        for name in [FileName.segment(1), .spareSegment] { harness.disk.delete(name) }
+        #expect(try recovering(harness) == 0 && harness.log.lastIndex(of: shard) == last)
+        #expect(harness.disk.bytes(.segment(3)).count == 64 << 10 && !harness.log.holes(of: shard).isEmpty)
+    }
+
+    @Test("no crash during a change of segments looks like a loss", arguments: [false, true])
+    func crashes(isDiskFull: Bool) throws {
+        var random = SeededRandom(seed: 2)
+        for seed in 0..<600 {
+            let copy = harness.copy()
+            copy.random = SeededRandom(seed: UInt64(seed))
+            if isDiskFull { copy.disk.freeBytes = 0 }
+            copy.recover()
+            for _ in 0..<seed % 50 where !copy.step() {
+                append(to: copy, settles: false)
+                copy.log.flush(&copy.ops)
+            }
+            copy.disk.losePower(&random)
+            copy.reopen()
+            for _ in 0..<random.below(40) { copy.step() }
+            copy.disk.losePower(&random)
+            copy.disk.freeBytes = 1 << 40
+            #expect(try recovering(copy) == 0, "seed \(seed)")
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func aRunningLogStopsWithoutItsActiveSegment(isCut: Bool) {
+        if isCut { cut(3, to: 8_192) } else { harness.disk.delete(.segment(3)) }
+        harness.events = []
+        harness.log.checkFiles(&harness.ops)
+        harness.settle()
+        #expect(harness.events.contains { if case .activeSegmentLost(.segment(3)) = $0 { true } else { false } })
+    }
+
+    @Test func aRunningLogReplacesItsOtherFiles() {
+        let own: [FileName] = [.identity, .spareSegment]
+        for name in own + [.segment(1)] { harness.disk.delete(name) }
+        harness.log.checkFiles(&harness.ops)
+        harness.settle()
+        #expect(own.allSatisfy(harness.disk.names.contains) && harness.log.holes(of: shard).first?.from == LogIndex(1))
+        append(to: harness)
+        #expect(harness.log.syncedThrough == harness.log.appendedThrough)
+    }
+}
