@@ -37,6 +37,7 @@ struct TrafficTests {
 
     @Test func aClusterThatIsDownIsNeitherGreenNorFresh() throws {
         var (state, snapshot) = (ConsoleState(), try ScriptedCluster().snapshot())
+        for shard in snapshot.status.shards.indices { snapshot.status.shards[shard].openDays = ["20261123"] }
         func meters(at second: Int) -> NodeMeters {
             let shards = snapshot.status.shards.map {
                 "suanpan_shard_available_seconds_total{shard=\"\($0.id)\"} \(min(second, 12))\n"

@@ -36,7 +36,7 @@ struct FaultJSONTests {
         (#"["kill"]"#, "no fault is given", #"{"kill": "3"}"#),
         (#"{"kill": "3""#, "did not find expected", "mend"),
         (#"{"kil": "3"}"#, "no fault 'kil'", "'kill'"),
-        (#"{"kill": "everybody"}"#, "'everybody' is no target", "node numbers (3 or 3,4), all, site:NAME"),
+        (#"{"kill": "everybody"}"#, "'everybody' is no target", "node numbers (3 or 3,4), all, random, site:NAME"),
         (#"{"kill": "3", "pause": "4"}"#, "'pause' is a second fault", "line of its own"),
         (#"{"kill": "3", "for": "2s"}"#, "no fault 'for'", "fault"),
         (#"{"partition": {"node": "3", "to": "4"}}"#, "not clear which links", "'from' and 'to'"),

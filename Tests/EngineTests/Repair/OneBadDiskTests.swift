@@ -48,6 +48,20 @@ struct OneBadDiskTests {
         cluster.expect(cluster.running.count { $0.engine?.unreadiness == [] } == 3, within: 60_000)
         cluster.expect(cluster.isLevel && cluster.hashesAgree)
     }
+
+    @Test("a leader that cannot read an entry which a checkpoint covers goes on leading", arguments: [1, 3])
+    func oldDamage(nodes: Int) throws {
+        let runs = try RunScenario(nodes: nodes)
+        let (payment, decision) = try runs.scenario.pay(1...100)[0]
+        let leader = try runs.leader
+        let engine = try #require(leader.engine)
+        let elections = engine.metrics.elections
+        try #require(leader.disk.flip(payment.id))
+        #expect(runs.scenario.query(payment.id)?.index == (nodes == 1 ? nil : decision.index))
+        #expect(try runs.scenario.pay(101...101)[0].1.outcome == .accepted && leader.has(.damagedRecords))
+        if nodes > 1 { runs.cluster.expect(engine.metrics.backfilledEntries == 1) }
+        #expect(try runs.leader === leader && engine.metrics.elections == elections)
+    }
 }
 
 extension MemoryDisk {

@@ -114,8 +114,8 @@ struct BookTests {
         (run.books, run.rejected) = (BookCheck(), 3)
         run.books?.counts = [.authorisation: 70, .refund: 0, .settlement: 1]
         let (text, page) = (Evaluation(run).text(in: "RUN"), ReportPage.html(run, Evaluation(run)))
-        #expect(text.contains("checked    70 authorisations, 3 rejections, 1 settlement\n"))
-        #expect(text.contains("unchecked  refunds, notifications, statements\n"))
+        #expect(text.contains("checked       70 authorisations, 3 rejections, 1 settlement\n"))
+        #expect(text.contains("unchecked     refunds, notifications, statements\n"))
         #expect(page.contains("Each window settles") && page.contains("<li>Refunds.</li>"))
         #expect(!page.contains("No payment is refunded beyond"))
     }

@@ -70,7 +70,7 @@ struct EvaluationTextTests {
     @Test("below a fault stands what its figures do not say")
     func notes() {
         func text(_ change: (inout RunRecord) -> Void) -> String { EvaluationSample.evaluated(change).text(in: "RUN") }
-        #expect(!text { _ in }.contains("its"))
+        #expect(!text { _ in }.contains(" its "))
         #expect(text { $0.faults[0].end = nil }.contains("never healed"))
         #expect(text { $0.faults[0].caughtUp = nil }.contains("its nodes did not catch up"))
         #expect(text { EvaluationSample.disturb(&$0, 70..<85) }.contains("steady 1.5 s after healing"))

@@ -104,6 +104,7 @@ struct EvaluationVerdictTests {
             run.scenario.mayStop = true
             run.lastingOutage = "shard 3 has no leader"
             run.unknown = 40
+            run.withoutQuorum = [.init(of: 1, value: "no quorum", begin: 5, end: 15)]
             run.outages = EvaluationSample.outages([nil])
             run.scenario.limits[.kill] = Scenario.Limit(outage: 1, recovery: 1)
         }

@@ -38,7 +38,7 @@ struct GatewayCheckTests {
 
     @Test func correctBooksAreValid() {
         #expect(evaluated().reasons == [])
-        #expect(evaluated().text(in: "run").contains("gateways   2 sent: 1 accepted, 1 declined"))
+        #expect(evaluated().text(in: "run").contains("gateways      2 sent: 1 accepted, 1 declined"))
     }
 
     @Test func aPaymentIsPaidOnce() {

@@ -23,7 +23,7 @@ struct ReportPageTests {
         #expect(PageTags.problems(ofReport: html) == [])
         // All faults have their row, and details in it.
         #expect(html.components(separatedBy: "<details").count == 61)
-        #expect(html.components(separatedBy: "When payments were served").count == 61)
+        #expect(html.components(separatedBy: "label='When payments were served").count == 61)
     }
 
     @Test func anOutageIsAGapInTheLaneOfItsShard() {

@@ -23,13 +23,29 @@ extension Engine {
             ["from": "\(from)", "through": "\(through)", "file": "\(file)", "offset": "\(offset)"])
         guard let group = groups[shard], from <= through, log.holes(of: shard).contains(where: { $0.from <= through })
         else { return }
+        if leaveToBackfill(through: through, of: group) { return }
         // If the table of a log segment is lost, entries before and after the log's start may be missing. Raft knows
         // only the entries after the start.
         raft(of: group) { $0.holeFound(at: max(from, $0.firstIndex), &$1) }
     }
 
+    /// If a checkpoint covers unreadable entries, starts the log after it, as the next start of the node would do. Raft
+    /// needs no such entry, so the replica goes on voting and leading, and the backfill fetches them.
+    ///
+    /// - Returns: whether Raft need not know of the damage.
+    private func leaveToBackfill(through: LogIndex, of group: Group) -> Bool {
+        guard group.raft.holeIndex == nil, !group.lacksState, through >= group.raft.firstIndex,
+            let checkpoint = checkpoint(covering: through, of: group)
+        else { return through < group.raft.firstIndex }
+        log.appendLogStart(
+            shard: group.shard, index: checkpoint.index, term: checkpoint.term, membership: checkpoint.membership)
+        group.raft.compact(through: checkpoint.index)
+        return true
+    }
+
     func holesFilled(_ shard: ShardID) {
-        guard let group = groups[shard] else { return }
+        // A replica leads only if Raft knows of no hole.
+        guard let group = groups[shard], !group.isLeader else { return }
         if group.raft.leader == nil { RareEvent.repairedWithoutLeader.happened() }
         raft(of: group) { $0.holeRepaired(log.known(of: shard), &$1) }
         // Apply may have stopped before the hole.

@@ -56,19 +56,21 @@ extension Engine {
     private func pass(_ hole: IndexRange, _ group: Group) {
         // The log may already have a new start after the hole, which is not durable yet.
         guard isLogBegun(of: group), !group.lacksState, hole.through >= group.raft.firstIndex else { return }
-        // Takes the oldest checkpoint that includes the hole, because newer checkpoints may turn out to be damaged. The
-        // checkpoint must agree with the log and lie outside other holes. Otherwise the log could not continue after
-        // it.
-        let checkpoint = log.checkpoints(of: group.shard).last {
-            hole.through <= $0.index && $0.index <= min(group.applied, group.raft.commit)
-                && log.term(of: group.shard, at: $0.index) == $0.term
-        }
-        guard let checkpoint else { return takeCheckpoint(group) }
+        guard let checkpoint = checkpoint(covering: hole.through, of: group) else { return takeCheckpoint(group) }
         emit(.damageSkipped, of: group.shard, ["hole": "\(hole)", "checkpoint": "\(checkpoint.index)"])
         group.resumeApply()
         beginLog(
             of: group,
             behind: SnapshotHead(index: checkpoint.index, term: checkpoint.term, membership: checkpoint.membership))
+    }
+
+    /// The oldest checkpoint that includes an entry, because newer checkpoints may turn out to be damaged. It must agree
+    /// with the log and lie outside other holes. Otherwise the log could not continue after it.
+    func checkpoint(covering entry: LogIndex, of group: Group) -> CheckpointInfo? {
+        log.checkpoints(of: group.shard).last {
+            entry <= $0.index && $0.index <= min(group.applied, group.raft.commit)
+                && log.term(of: group.shard, at: $0.index) == $0.term
+        }
     }
 
     /// The hole that stops this replica from applying entries, now or soon. The log knows which holes are still open.

@@ -197,7 +197,9 @@ final class Recovery {
                 ending = LogEnding(reader, resolution, spare: spare)
             }
             for item in resolution.items { replay(item, segment: number) }
-            if case .lost = ending {
+            // The next segment may name the end of a short one, although its first batch, with the fences, is torn.
+            let isEndLost = if case .lost = ending { true } else { !reader.isNewest && reader.fileSize < reader.size }
+            if isEndLost {
                 replay(.damage(offset: resolution.end, shards: .all, hardShards: .all), segment: number)
             }
             if !reader.isNewest { segments.seal(nil) }
