@@ -146,8 +146,8 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "kill", "banks"])
         let silent = try cluster.run("load", "--rate", "100", "--duration", "3s")
         #expect(silent.error.contains("no bank responds"), "\(silent)")
-        let stopped = try cluster.run("cluster", "status", "--wait", "20s")
-        #expect(stopped.code == 0 && stopped.out.contains(/\nbanks +stopped:/), "\(stopped)")
+        let stopped = try cluster.run("cluster", "status")
+        #expect(stopped.code == 4 && stopped.out.contains(/\nbanks +stopped:/), "\(stopped)")
         try cluster.mustRun(["cluster", "restart", "banks"])
         #expect(try cluster.status().banks?.authorising == 30)
     }

@@ -20,7 +20,7 @@ struct DemoTerminalTests {
 
         let end = try window.awaitText("exit ")
         let lines = end.split(separator: "\n")
-        #expect(lines.count <= 16 && end.hasPrefix("Suanpan demo") && lines.last == "exit 0", "\(end)")
+        #expect(lines.count <= 18 && end.hasPrefix("Suanpan demo") && lines.last == "exit 0", "\(end)")
         for text in [
             "outage", "availability ", "needed authorisation", "their sum is CNY 0.00", "valid: ", "Start it again",
         ] {

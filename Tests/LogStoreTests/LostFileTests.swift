@@ -7,7 +7,10 @@ import Testing
 
 /// Files that are short or missing, and the crashes that must not look like that.
 struct LostFileTests {
-    enum Loss: CaseIterable { case cutInBatch, cutBetweenBatches, emptied, removed, removedWithSpare, twoRemoved }
+    enum Loss: CaseIterable {
+        case cutInBatch, cutBetweenBatches, emptied, removed, removedWithSpare, twoRemoved
+        case cutBeforeSeal, removedBeforeFirstBatch
+    }
 
     private let shard = ShardID(1)
     private let harness = LogHarness.fresh(segmentBytes: 64 << 10)
@@ -21,6 +24,14 @@ struct LostFileTests {
     private func append(to harness: LogHarness, settles: Bool = true) {
         harness.log.append([sample(harness.log.lastIndex(of: shard).rawValue + 1, 1)], shard: shard)
         if settles { harness.settle() }
+    }
+
+    private func write(until isDone: () -> Bool) {
+        while !isDone() {
+            if harness.step() { continue }
+            append(to: harness, settles: false)
+            harness.log.flush(&harness.ops)
+        }
     }
 
     private func cut(_ segment: UInt64, to size: Int) {
@@ -41,6 +52,14 @@ struct LostFileTests {
         case .removed: harness.disk.delete(.segment(3))
         case .removedWithSpare: for name in [FileName.segment(3), .spareSegment] { harness.disk.delete(name) }
         case .twoRemoved: for number: UInt64 in [2, 3] { harness.disk.delete(.segment(number)) }
+        case .cutBeforeSeal:
+            // The footer gives the file its size again, with zeros in place of the lost batches.
+            write { harness.disk.bytes(.segment(3)).suffix(64).contains { $0 != 0 } }
+            let lost = (12 << 10)..<harness.log.lastAddress.offset
+            harness.disk.overwrite(.segment(3), at: lost.lowerBound, with: repeatElement(0, count: lost.count))
+        case .removedBeforeFirstBatch:
+            write { harness.disk.names.contains(.segment(4)) }
+            for number: UInt64 in 1...3 { harness.disk.delete(.segment(number)) }
         }
         var random = SeededRandom(seed: 1)
         for steps in 0..<60 {

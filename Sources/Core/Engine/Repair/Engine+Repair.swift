@@ -30,11 +30,12 @@ extension Engine {
     }
 
     /// If a checkpoint covers unreadable entries, starts the log after it, as the next start of the node would do. Raft
-    /// needs no such entry, so the replica goes on voting and leading, and the backfill fetches them.
+    /// needs no such entry, so the replica goes on voting and leading, and the backfill fetches them. The directory
+    /// has no backfill.
     ///
     /// - Returns: whether Raft need not know of the damage.
     private func leaveToBackfill(through: LogIndex, of group: Group) -> Bool {
-        guard group.raft.holeIndex == nil, !group.lacksState, through >= group.raft.firstIndex,
+        guard group.clearing != nil, group.raft.holeIndex == nil, !group.lacksState, through >= group.raft.firstIndex,
             let checkpoint = checkpoint(covering: through, of: group)
         else { return through < group.raft.firstIndex }
         log.appendLogStart(
@@ -47,10 +48,12 @@ extension Engine {
         // A replica leads only if Raft knows of no hole.
         guard let group = groups[shard], !group.isLeader else { return }
         if group.raft.leader == nil { RareEvent.repairedWithoutLeader.happened() }
+        // Entries that were left to the backfill are no hole any more, but they are not back yet.
+        let isRepair = group.raft.holeIndex != nil
         raft(of: group) { $0.holeRepaired(log.known(of: shard), &$1) }
         // Apply may have stopped before the hole.
         group.resumeApply()
-        emit(.damageRepaired, of: shard)
+        if isRepair { emit(.damageRepaired, of: shard) }
     }
 
     /// For each shard with a hole, requests the entries of the first hole from a random peer. Called once a second. If

@@ -20,7 +20,8 @@ enum LogEnding: Equatable {
     init(_ newest: SegmentReader, _ resolution: Resolution, spare: FileHeader?) {
         let next = newest.number + 1
         let isSealed = newest.sealedAt ?? 0 >= resolution.end
-        if isSealed, let spare, spare.number == next {
+        // A footer that names more batches than there are shows a loss. Sealing the segment again would erase that.
+        if newest.sealedAt == resolution.end, let spare, spare.number == next {
             self = .sealed(spareSize: spare.size)
         } else if isSealed || spare?.number ?? 0 > next {
             // The missing segment keeps its number, so the gap stays visible.

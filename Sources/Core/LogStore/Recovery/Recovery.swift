@@ -166,7 +166,10 @@ final class Recovery {
         let number = reader.number
         self.reader = nil
         segmentFiles.removeFirst()
-        if let before = segments.infos.last, before.number + 1 != number {
+        // Segments expire only after a later one has a batch. So no log begins with an empty segment but the first.
+        let isEmpty =
+            if case .batches(let resolution, _) = content { resolution.end == FileHeader.bytes } else { false }
+        if let before = segments.infos.last?.number ?? (isEmpty ? 0 : nil), before + 1 != number {
             replay(.damage(offset: 0, shards: .all, hardShards: .all), segment: number)
         }
         let keepsTable = if case .summary = content { false } else { true }

@@ -24,6 +24,8 @@ struct SpareSegment {
     /// The zeros are written up to this offset.
     private var filled = 0
     private var isFilling = false
+    /// The first error of the creation. It waits for the last step, or that step could count for the next attempt.
+    private var failure: DiskError?
 
     init(size: Int) { self.size = size }
 
@@ -52,8 +54,9 @@ struct SpareSegment {
     /// - Returns: the error, if the file could not be created.
     mutating func stepped(_ result: DiskCompletion.Result, isLast: Bool, _ disk: inout DiskRequests) -> DiskError? {
         guard state == .preparing else { return nil }
-        if case .failed(let error) = result { return lost(error, &disk) }
+        if case .failed(let error) = result { failure = failure ?? error }
         guard isLast else { return nil }
+        if let error = failure.take() { return lost(error, &disk) }
         disk.emit(.close(.spareSegment), .background, .ignore)
         state = .ready
         filled = FileHeader.bytes
