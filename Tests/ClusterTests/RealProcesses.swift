@@ -23,7 +23,7 @@ struct RealProcesses {
         // What the Tab key asks for after 'suanpan cluster kill '.
         let query = ["---completion", "cluster", "kill", "--", "positional@0", "3", "0"]
         let offered = try cluster.mustRun(query + ["suanpan", "cluster", "kill", ""])
-        #expect(offered.out == "1\n2\n3\nall\n", "\(offered)")
+        #expect(offered.out == "1\n2\n3\nall\nrandom\n", "\(offered)")
 
         let payment = Payment(debtor: 17, sequence: 42, creditor: 2, amount: 5_200)
         let first = try cluster.submit(payment)
