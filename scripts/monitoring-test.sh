@@ -207,9 +207,16 @@ gateway=$("$suanpan" cluster status --json | grep -o 'https://[^"]*') || true
 for _ in {1..27}; do sleep 10 <"/dev/tcp/127.0.0.1/${gateway##*:}" & done
 await_alerts GatewayLimitFull
 
-# 100 connections to each node.
-send --max --batch 8000 --per-shard 4 --connections 200
+# A node drops most handshakes of a burst, and a client dials again only if it must. So these clients come by and by.
+for count in 10 20 30 40 50; do
+    send --rate 10 --connections 22
+    await "$count clients of a node" finds "suanpan_connections > $count"
+done
+send --rate 10 --connections 22
 await_alerts Overloaded LimitFull
+for _ in {1..6}; do end_last_load; done
+
+send --max --batch 8000 --per-shard 4
 # Only a later checkpoint relies on the runs. From an earlier one, the node would write them again.
 await "a horizon of node 2" finds "suanpan_shard_horizon{node='2'} > 0"
 touch "$work/horizon"
