@@ -81,7 +81,7 @@ extension TimedProcesses {
         // On a busy machine the baseline may not be steady.
         #expect(Load.ends.contains(chaos.code) && chaos.json["lost"] as? Int == 0, "\(chaos)")
         let faults = chaos.json["faults"] as? [[String: Any]]
-        #expect(faults?.map { $0["effective"] as? Bool } == [true, true], "\(chaos)")
+        #expect(faults?.map { $0["injected"] as? Bool } == [true, true], "\(chaos)")
         #expect(chaos.out.contains("no audit has checked"), "\(chaos)")
 
         let plan = try run(
