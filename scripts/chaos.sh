@@ -27,8 +27,7 @@ for name; do
     elif ! run "$name" "$name" || grep -q 'left no evidence' "$runs/$name.xml"; then
         failed+=("$name")
     elif grep -q 'name="service"><failure' "$runs/$name.xml"; then
-        # Near its capacity, a cluster can still collapse after a fault: see docs/concepts/limitations.md.
-        if [[ $name = *-at-peak ]]; then echo "chaos: known failure: the service of $name"; else failed+=("$name"); fi
+        failed+=("$name")
     fi
 done
 

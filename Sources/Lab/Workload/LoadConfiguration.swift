@@ -98,6 +98,7 @@ package struct LoadConfiguration: Sendable {
         client.connections = connections
         if let requestsPerConnection { client.maximumInflightRequests = requestsPerConnection }
         if let requestsPerShard { client.maximumInflightOfShard = requestsPerShard }
+        client.sheds = plan.steps.allSatisfy { $0.rate != nil }
         client.seed = seed
         return client
     }

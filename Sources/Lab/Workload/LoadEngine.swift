@@ -58,7 +58,7 @@ final class LoadEngine: ClientDriverOwner {
     private let warmUp: UInt64
     private(set) var isWarm = false
     private let paymentsInFlight: Int
-    /// The most payments that one loop iteration makes. After that the load reads replies first.
+    /// The most payments that one loop iteration makes without a rate. After that the load reads replies first.
     private static let paymentsPerIteration = 4_096
 
     init(
@@ -204,12 +204,14 @@ final class LoadEngine: ClientDriverOwner {
         configuration.phase(.measuring)
     }
 
-    /// Makes the payments that are due, but at most `paymentsPerIteration`.
+    /// Makes the payments that are due, up to a limit.
     private func produce(_ now: MonotonicTime) {
         isBehind = false
         let elapsed = (now - start).nanoseconds
         var made = 0
-        while made < Self.paymentsPerIteration {
+        // On a busy machine, iterations are rare. A load with a rate must keep to its schedule all the same.
+        let most = Self.paymentsPerIteration * (schedule.isUnlimited ? 1 : 8)
+        while made < most {
             let intended: UInt64
             switch schedule.due(at: elapsed) {
             case .at(let time): intended = time
@@ -228,8 +230,8 @@ final class LoadEngine: ClientDriverOwner {
             made += 1
         }
         sendLanes(now, all: false)
+        // The next iteration follows the next replies. One that began at once would keep NIO from reading them.
         isBehind = true
-        driver.scheduleIteration()
     }
 
     /// The client limits only the requests without a reply. A payment that waits for its bank has had its reply.

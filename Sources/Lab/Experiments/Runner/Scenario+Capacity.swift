@@ -33,6 +33,7 @@ extension Scenario {
         }
         var scenario = self
         (scenario.load.rate, scenario.load.percent) = ((capacity * Double(percent) / 100).roughRate, nil)
+        scenario.load.capacity = Int(capacity)
         scenario.load.isOverload = load.isOverload || percent > 100
         log("    capacity \(Readable.whole(capacity)) TPS, so the rate is \(scenario.load.rate!.grouped) TPS")
         return scenario
