@@ -13,7 +13,7 @@ struct Admission {
     typealias Span = MonotonicTime.Span
 
     /// The window grows until payments take this much longer than they do without a queue.
-    private static let target = Span.milliseconds(300)
+    private static let target = Span.milliseconds(200)
     /// The window changes once in this time.
     private static let period = Span.milliseconds(100)
     /// In records. Each change also adds `gain`, so that senders converge to equal shares.
@@ -21,8 +21,8 @@ struct Admission {
         4_096.0, 384.0, 32.0
     )
     /// How long a payment may wait in the queue while the shard replies. The backlog of a failover drains in less.
-    static let burstWait = Span.seconds(1)
-    /// The same until none was shed for `burstWait`: a standing queue only adds delay.
+    static let burstWait = Span.milliseconds(500)
+    /// The same until none was shed for a second: a standing queue only adds delay.
     private static let overloadWait = Span.milliseconds(100)
 
     var queue = Lane()
@@ -30,12 +30,15 @@ struct Admission {
     /// Those that have left the queue, and have not ended.
     private var (requests, records) = (0, 0)
     private var window = firstWindow
+    /// The records that have ended in a millisecond. It rises within a second, and falls within ten.
+    private var rate = 0.0
     /// The reserved payments that probably still wait for the network, and the leader's last `responseDelay`.
     private var reserved = 0.0
     private var responseDelay = Span.zero
     private var decayedAt = MonotonicTime(0)
-    /// The wait for a reply, and the response delay, without a queue. In nanoseconds.
-    private var (replyBase, responseBase) = (UInt64.max, UInt64.max)
+    /// The wait for a reply, and the response delay, without a queue. In nanoseconds. They begin low, because a
+    /// client may meet a queue from its first payment on.
+    private var (replyBase, responseBase) = (target.nanoseconds / 2, UInt64(0))
     private var sample = Sample(began: MonotonicTime(0))
     /// Since when the shard replies without a long pause, and when it last did.
     private var (servesSince, repliedAt) = (MonotonicTime(0), MonotonicTime(0))
@@ -49,6 +52,7 @@ struct Admission {
         var least = UInt64.max
         /// The most records that were under way.
         var peak = 0.0
+        var ended = 0.0
     }
 
     private var used: Double { Double(records) + reserved }
@@ -65,6 +69,7 @@ struct Admission {
     mutating func end(_ count: Int) {
         requests -= 1
         records -= count
+        sample.ended += Double(count)
     }
 
     /// The leader has replied to an admitted request after `wait`, and has reserved so many of its payments.
@@ -96,7 +101,11 @@ struct Admission {
         let ratio = Double(base + Self.target.nanoseconds) / Double(measured + 1)
         // Near the target, a change shows only three periods later. Larger steps would make the window swing.
         let factor = ratio > 3 ? ratio.squareRoot() : ratio.squareRoot().squareRoot()
-        let wanted = window * min(max(factor, 0.8), 2) + Self.gain
+        let length = (now - sample.began).milliseconds
+        let change = sample.ended / length - rate
+        rate += change * min(length / (change > 0 ? 1_000 : 10_000), 1)
+        // A delay may have another cause, such as a node that catches up. Then a small window only loses throughput.
+        let wanted = max(window * min(max(factor, 0.8), 2) + Self.gain, rate * Self.target.milliseconds * 1.5)
         // A window that is not used says nothing about what the shard can take.
         window = max(min(wanted, max(2 * sample.peak, Self.firstWindow)), Self.smallestWindow)
         sample = Sample(began: now, peak: used)
@@ -122,5 +131,5 @@ struct Admission {
         return true
     }
 
-    private func isOverloaded(_ now: MonotonicTime) -> Bool { shedAt.map { now - $0 < Self.burstWait } ?? false }
+    private func isOverloaded(_ now: MonotonicTime) -> Bool { shedAt.map { now - $0 < .seconds(1) } ?? false }
 }
