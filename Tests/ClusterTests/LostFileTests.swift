@@ -76,17 +76,17 @@ extension RealProcesses {
         try eventually("the fork in the status") { try cluster.run("cluster", "status").out.contains("has forked") }
         #expect(try !cluster.run("cluster", "status").out.contains("wipe"))
         #expect(try cluster.metrics(of: 2).keys.contains { $0.hasPrefix("suanpan_fork_index") })
-        #expect(try cluster.run("cluster", "restart", "1", "--wipe").err.contains("only copy"))
+        #expect(try cluster.run("cluster", "restart", "1", "--wipe").error.contains("only copy"))
         try pay(14...14)
         try cluster.mustRun(["window", "cut-off"])
         let refused = try cluster.run("settle")
-        #expect(refused.code != 0 && refused.err.contains("forked"), "\(refused)")
+        #expect(refused.code != 0 && refused.error.contains("forked"), "\(refused)")
         let branches = try cluster.run("audit", "--json").json["branches"] as? [[String: Any]]
         #expect(branches?.map { ($0["payments"] as? [Any])?.count } == [4, 10])
 
         #expect(try cluster.run("cluster", "recover").out.contains("given up on"))
         try cluster.mustRun(["cluster", "recover", "--accept-loss"])
-        #expect(try cluster.run("settle").err.contains("settle --confirm"))
+        #expect(try cluster.run("settle").error.contains("settle --confirm"))
         try cluster.kill(.node(1))
         try files.moveItem(atPath: "\(cluster.path)/node-1/data", toPath: "\(cluster.root)/kept")
         try cluster.restart(.node(1))
@@ -130,7 +130,7 @@ extension RealProcesses {
         let node = try cluster.awaitLeader(of: home)
         try cluster.kill(.node(node))
         let suspended = try cluster.mustRun(["participants", "set", "17", "--status", "suspended"])
-        #expect(suspended.err.contains("not yet in use in shard \(home)"), "\(suspended)")
+        #expect(suspended.error.contains("not yet in use in shard \(home)"), "\(suspended)")
         let waiting = try (2...6).map { try cluster.start(["pay", "--json"] + Payment(sequence: $0).arguments) }
         try cluster.restart(.node(node))
         for outcome in try waiting.map({ try $0.wait() }) {
