@@ -29,7 +29,9 @@ extension RaftReplica {
     }
 
     mutating func discardGuesses(_ range: Range<LogIndex>, _ effects: inout [RaftEffect]) {
-        beginRecovery()
+        var nonces = SeededRandom(seed: ~random.next())
+        nonce = RaftMessage.RecoveryNonce(rawValue: nonces.next())
+        fence.insert(.noVote)
         let first = max(range.lowerBound, commit.next)
         matched = min(matched, first.previous)
         RareEvent.voteFenced.happened()

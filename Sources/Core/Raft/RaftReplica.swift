@@ -31,8 +31,6 @@ package struct RaftReplica: Sendable {
     package let me: ReplicaID
     /// The node that should lead whenever possible; see `wantsPreferredTransfer`.
     package var preferred: NodeID?
-    /// Set by the caller while this replica has much to apply. It then lets others campaign first.
-    package var isBehind = false
 
     // The Raft paper calls this "state on all servers".
     package internal(set) var role = RaftRole.follower
@@ -333,9 +331,7 @@ package struct RaftReplica: Sendable {
         announce(&effects)
     }
 
-    /// The replica takes no part any more, and its log stays as it is.
-    package mutating func halt(_ reason: HaltReason, _ effects: inout [RaftEffect]) {
-        guard halted == nil else { return }
+    mutating func halt(_ reason: HaltReason, _ effects: inout [RaftEffect]) {
         if role == .leader || leader != nil { becomeFollower(term: term, leader: nil, &effects) }
         halted = reason
         effects.append(.halted(reason))

@@ -41,9 +41,7 @@ extension Engine {
             return refuse(reply, shard: request.shard, .notLeader)
         }
         if refusesForEpoch(reply, shard.group) { return }
-        var page = shard.page(request, for: connection)
-        page.hasFork = hasFork
-        send(page, to: reply)
+        send(shard.page(request, for: connection), to: reply)
     }
 
     // MARK: Status

@@ -53,7 +53,6 @@ final class Peer {
         self.connection = connection
         if replica != self.replica { report = nil }
         self.replica = replica
-        notice = nil
         absence = nil
         hasOtherTopology = false
         silence = PeerSilence()

@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanWire
 
 /// What the log knows about a segment without reading its table.
 struct SegmentInfo {
@@ -95,21 +94,15 @@ struct SegmentCatalog {
         return tables[segment]
     }
 
-    /// Decodes the table of a sealed segment; `nil` = it is damaged.
-    func table(of segment: UInt64, in slab: Slab) -> SegmentTable? {
-        guard slab.checksum == info(of: segment)?.footer?.tableChecksum,
+    /// - Returns: whether the table is undamaged. If so, the table is in memory now.
+    mutating func keepTable(of segment: UInt64, _ body: DiskCompletion.Result) -> Bool {
+        guard case .bytes(let slab) = body, slab.checksum == info(of: segment)?.footer?.tableChecksum,
             let records = SegmentTable.records(in: slab.bytes)
-        else { return nil }
+        else { return false }
         let table = SegmentTable(shardCount: slots.count)
         for record in records {
             if !record.isUnreadable, let slot = slots[record.shard] { table.add(record, slot: slot) }
         }
-        return table
-    }
-
-    /// - Returns: whether the table is undamaged. If so, the table is in memory now.
-    mutating func keepTable(of segment: UInt64, _ body: DiskCompletion.Result) -> Bool {
-        guard case .bytes(let slab) = body, let table = table(of: segment, in: slab) else { return false }
         tables[segment] = table
         loaded.append(segment)
         if loaded.count > options.loadedTables {
