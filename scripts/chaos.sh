@@ -20,15 +20,25 @@ run() {
     grep -qs 'name="safety"/>' "$runs/$1.xml"
 }
 
+# Usage: serves NAME. Judges the service of the run that has just ended. The capacity of a shared machine changes
+# between trial and run, so `collapse: never` has to hold in two of three runs. Each of them must be safe.
+serves() {
+    local failure='name="service"><failure'
+    grep -q "$failure" "$runs/$1.xml" || return 0
+    grep -q 'collapse: only' "$runs/$1.xml" || return 1
+    for again in 2 3; do
+        run "$1-$again" "$1" && ! grep -q "$failure" "$runs/$1-$again.xml" || return 1
+    done
+}
+
 for name; do
     if [ "$name" = random ]; then
         commit=$(git rev-parse --short=7 HEAD 2>/dev/null || echo 1)
         run "seed-$commit" --seed "$((16#$commit))" --duration 20s || failed+=("seed-$commit")
     elif ! run "$name" "$name" || grep -q 'left no evidence' "$runs/$name.xml"; then
         failed+=("$name")
-    elif grep -q 'name="service"><failure' "$runs/$name.xml"; then
-        # Near its capacity, a cluster can still collapse after a fault: see docs/concepts/limitations.md.
-        if [[ $name = *-at-peak ]]; then echo "chaos: known failure: the service of $name"; else failed+=("$name"); fi
+    elif ! serves "$name"; then
+        failed+=("$name")
     fi
 done
 

@@ -5,7 +5,7 @@
 # two cores.
 #
 # LedgerImbalance, ReplicaStateMismatch, IdDecidedTwice and EventLoopStall are tried only with the series: on a real
-# cluster, only a bug in Suanpan can cause them.
+# cluster, only a bug in Suanpan can cause them. So is HistoryForked: LostFileTests makes a real fork.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh promtool:prometheus openssl:openssl

@@ -8,6 +8,7 @@ tests:
     input_series:
       - {series: 'suanpan_ledger_imbalance_minor_units{node="1", currency="CNY"}', values: 1+0x250}
       - {series: 'suanpan_state_hash_mismatches_total{node="1"}', values: 0 1+0x250}
+      - {series: 'suanpan_fork_index{node="1", shard="1", halted="2"}', values: 17+0x250}
       - {series: 'suanpan_ids_decided_twice_total{node="1"}', values: 0 1+0x250}
       - {series: 'suanpan_shard_halted_streams{node="1", shard="1"}', values: 1+0x250}
       - {series: 'suanpan_open_window{node="1"}', values: 10+0x250}
@@ -72,6 +73,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="SuanpanLedgerImbalance"}', value: 1}
           - {labels: '{alertname="SuanpanReplicaStateMismatch"}', value: 1}
+          - {labels: '{alertname="SuanpanHistoryForked"}', value: 1}
           - {labels: '{alertname="SuanpanIdDecidedTwice"}', value: 1}
           - {labels: '{alertname="SuanpanCreditsHalted"}', value: 1}
           - {labels: '{alertname="SuanpanSettlementBacklog"}', value: 1}

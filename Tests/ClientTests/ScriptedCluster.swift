@@ -35,6 +35,7 @@ final class ScriptedCluster {
     let topology: ClusterTopology
     var map: ClusterMap
     var mapRequests = 0
+    var responseDelay: UInt16 = 0
     var nodes: [Node]
     /// Leader of each group by position; `nil` = none at the moment.
     var leaders: [Int?]
@@ -141,7 +142,9 @@ final class ScriptedCluster {
             let decisions = (0..<submit.count).map { decide(submit[$0], slot: $0, shard: submit.shard) }
             reply(connection, at: node) { writer in
                 decisions.withUnsafeBufferPointer {
-                    Decisions.encode(.submitReply, request: header.request, shard: submit.shard, $0, into: &writer)
+                    Decisions.encode(
+                        .submitReply, request: header.request, shard: submit.shard, $0, responseDelay: responseDelay,
+                        into: &writer)
                 }
             }
         case .position:

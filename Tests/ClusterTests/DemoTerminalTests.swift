@@ -6,16 +6,16 @@ struct DemoTerminalTests {
     @Test func oneScreenThatEndsWithASummary() throws {
         let window = try DemoWindow(environment: "", flags: "--keep")
         defer { window.end() }
-        let live = try window.awaitText("↑kill")
+        let live = try window.awaitText("↑power cut")
         #expect(live.hasPrefix("Suanpan demo") && live.contains("Shenzhen, node 3") && live.contains("TPS│"), "\(live)")
-        #expect(try window.tmux("capture-pane", "-p", "-e").contains("\u{1b}[31mkill"))
+        #expect(try window.tmux("capture-pane", "-p", "-e").contains("\u{1b}[31mpower"))
         // No drawing has scrolled, and what the terminal showed before is still there.
         let history = try window.tmux("capture-pane", "-p", "-S", "-")
         #expect(history.hasPrefix("earlier\n") && history.ranges(of: "Suanpan demo").count == 1, "\(history)")
 
         try window.tmux("resize-window", "-x", "50", "-y", "12")
-        let small = try window.awaitText("midnight    offering")
-        #expect(small.contains("\nfailover    node") && small.contains("\naudit"), "\(small)")
+        let small = try window.awaitText("failover    Shenzhen")
+        #expect(small.contains("\nsettlement") && small.contains("\naudit"), "\(small)")
         try window.tmux("resize-window", "-x", "200", "-y", "24")
 
         let end = try window.awaitText("exit ")
@@ -34,7 +34,7 @@ struct DemoTerminalTests {
         let window = try DemoWindow(environment: environment, flags: "")
         defer { window.end() }
         let isDumb = environment == "TERM=dumb"
-        try window.awaitText(isDumb ? "3,000 participants" : "↑kill")
+        try window.awaitText(isDumb ? "3,000 participants" : "↑power cut")
         #expect(try !window.tmux("capture-pane", "-p", "-e").contains("\u{1b}"))
         try window.tmux("send-keys", "C-c")
         let end = try window.awaitText("exit ")

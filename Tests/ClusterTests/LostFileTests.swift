@@ -1,4 +1,5 @@
 import Foundation
+import SuanpanWire
 import Testing
 
 extension RealProcesses {
@@ -9,7 +10,7 @@ extension RealProcesses {
         defer { cluster.end() }
         func segment(_ number: Int) -> String { "\(cluster.path)/node-2/data/segment-000000000\(number).log" }
         func cut(_ path: String) throws { try #require(truncate(path, 32_768) == 0) }
-        // After a first cut, node 2 goes on in a second segment. Filling the first one would take 256 MB.
+        // After a first cut, node 2 goes on in a second segment. Filling the first one would take 64 MB.
         try cluster.kill(.node(2))
         try cut(segment(1))
         try cluster.mustRun(["cluster", "heal"])
@@ -49,5 +50,91 @@ extension RealProcesses {
             #expect(cluster.log(of: node).contains("\(name) was removed, replaced or cut short"))
         }
         #expect(try cluster.node(5).state == "running")
+    }
+
+    /// Nodes 2 and 3 go on from an old image, without ten payments that nodes 1 and 2 have acknowledged.
+    @Test func aForkIsNamedAndRecovered() throws {
+        let cluster = try LocalCluster.up(nodes: 3, shards: 1)
+        defer { cluster.end() }
+        let (files, data) = (FileManager.default, "\(cluster.path)/node-2/data")
+        func pay(_ numbers: ClosedRange<UInt64>) throws {
+            for number in numbers { try #require(cluster.submit(Payment(sequence: number)).code == 0) }
+        }
+        try cluster.mustRun(["cluster", "kill", "all"])
+        try files.copyItem(atPath: data, toPath: data + ".image")
+        try cluster.mustRun(["cluster", "restart", "1,2"])
+        try pay(1...10)
+        // A replica notes on its disk once a second what is committed, and shows that nowhere.
+        Thread.sleep(forTimeInterval: 2)
+        try cluster.mustRun(["cluster", "kill", "1,2"])
+        try files.removeItem(atPath: data)
+        try files.moveItem(atPath: data + ".image", toPath: data)
+        try cluster.mustRun(["cluster", "restart", "2,3"])
+        try pay(11...13)
+
+        _ = try cluster.run("cluster", "restart", "1")
+        try eventually("the fork in the status") { try cluster.run("cluster", "status").out.contains("has forked") }
+        #expect(try !cluster.run("cluster", "status").out.contains("wipe"))
+        #expect(try cluster.metrics(of: 2).keys.contains { $0.hasPrefix("suanpan_fork_index") })
+        #expect(try cluster.run("cluster", "restart", "1", "--wipe").error.contains("only copy"))
+        try pay(14...14)
+        try cluster.mustRun(["window", "cut-off"])
+        let refused = try cluster.run("settle")
+        #expect(refused.code != 0 && refused.error.contains("forked"), "\(refused)")
+        let branches = try cluster.run("audit", "--json").json["branches"] as? [[String: Any]]
+        #expect(branches?.map { ($0["payments"] as? [Any])?.count } == [4, 10])
+
+        #expect(try cluster.run("cluster", "recover").out.contains("given up on"))
+        try cluster.mustRun(["cluster", "recover", "--accept-loss"])
+        #expect(try cluster.run("settle").error.contains("settle --confirm"))
+        try cluster.kill(.node(1))
+        try files.moveItem(atPath: "\(cluster.path)/node-1/data", toPath: "\(cluster.root)/kept")
+        try cluster.restart(.node(1))
+        try cluster.awaitHealth("healthy: ", code: 0)
+        try cluster.expectValidAudit()
+    }
+
+    @Test func aScrubMendsABitInASealedSegment() throws {
+        let cluster = try LocalCluster.up(nodes: 3, shards: 1)
+        defer { cluster.end() }
+        let (payment, data) = (Payment(sequence: 1), "\(cluster.path)/node-2/data")
+        try #require(cluster.submit(payment).code == 0)
+        try eventually("a second segment", seconds: 120) {
+            try cluster.mustRun([
+                "load", "--rate", "200000", "--batch", "1000", "--duration", "2s", "--mix", "transfers",
+            ])
+            return FileManager.default.fileExists(atPath: "\(data)/segment-0000000002.log")
+        }
+        let file = try #require(FileHandle(forUpdatingAtPath: "\(data)/segment-0000000001.log"))
+        let offset = try #require(file.read(upToCount: 4 << 20)?.firstRange(of: payment.idBytes)).lowerBound
+        try file.seek(toOffset: UInt64(offset))
+        try file.write(contentsOf: [payment.idBytes[0] ^ 1])
+        try file.close()
+        func scrub() throws -> [Int?]? {
+            let text = try cluster.mustRun(["cluster", "scrub", "--json"]).out
+            return try (JSONSerialization.jsonObject(with: Data(text.utf8)) as? [[String: Any]])?.map {
+                $0["damaged"] as? Int
+            }
+        }
+        #expect(try scrub() == [0, 1, 0])
+        try eventually("the repair") {
+            try cluster.report(of: cluster.node(2)).map { $0.repairedEntries + $0.backfilledEntries } == 1
+        }
+        #expect(try scrub() == [0, 0, 0])
+    }
+
+    @Test func aBankThatWasSuspendedWhileItsShardWasDownPaysNoMore() throws {
+        let cluster = try LocalCluster.up(nodes: 3, shards: 2, "--replicas", "1")
+        defer { cluster.end() }
+        let home = try #require(cluster.submit(Payment(sequence: 1)).json["shard"] as? Int)
+        let node = try cluster.awaitLeader(of: home)
+        try cluster.kill(.node(node))
+        let suspended = try cluster.mustRun(["participants", "set", "17", "--status", "suspended"])
+        #expect(suspended.error.contains("not yet in use in shard \(home)"), "\(suspended)")
+        let waiting = try (2...6).map { try cluster.start(["pay", "--json"] + Payment(sequence: $0).arguments) }
+        try cluster.restart(.node(node))
+        for outcome in try waiting.map({ try $0.wait() }) {
+            #expect((outcome.json["outcome"] as? String).map { $0 != "accepted" } == true, "\(outcome)")
+        }
     }
 }

@@ -126,8 +126,6 @@ struct PageTests {
         let sections = sections(snapshot)
         #expect(nodes(sections).map { $0.attributes["class"] }.filter { $0 == "node stopped" }.count == 1)
         #expect(sections["health"]?.contains("node 3 is stopped: <code>suanpan cluster restart 3</code>") == true)
-        // It may have had a state mismatch. Only its log shows that.
-        #expect(sections["health"]?.contains("<code>suanpan cluster logs 3</code>") == true)
         #expect(sections["shards"]?.contains("title='node 3 stopped'") == true)
     }
 

@@ -86,23 +86,6 @@ struct FaultTests {
         #expect(scenario.decide(altered)?.status == .idConflict)
     }
 
-    @Test("stop rather than go on with another state than their peers")
-    func mismatch() throws {
-        let scenario = try Scenario(shards: 1) {
-            $0.ledgerOptions.checkpointIntervalBytes = 4 << 10
-            if $0.replica.node == NodeID(2) { $0.ledgerOptions.fingerprintMask = .max >> 1 }
-        }
-        let cluster = scenario.cluster
-        for number in UInt64(1)...100 {
-            #expect(scenario.decide(scenario.payment(number, from: 0, to: 1))?.outcome == .accepted)
-        }
-        cluster.run(milliseconds: 6_000)
-        #expect(cluster.machine(NodeID(2)).fatal?.text.contains("hashes to") == true)
-        // The two that agree go on.
-        #expect(cluster.machine(NodeID(1)).fatal == nil && cluster.machine(NodeID(3)).fatal == nil)
-        #expect(scenario.decide(scenario.payment(101, from: 0, to: 1))?.outcome == .accepted)
-    }
-
     @Test("post credits once when both sides' leaders lose power at the same time", arguments: UInt64(1)...4)
     func bothSides(seed: UInt64) throws {
         let scenario = try Scenario(nodes: 5, shards: 4, seed: seed)
@@ -309,10 +292,11 @@ struct FaultTests {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
         _ = try scenario.pay(1...3)
-        cluster.run(milliseconds: 5_000)
+        // The first pass of the scrubber writes the map, which these disks lack.
+        cluster.run(milliseconds: 12_000)
         let syncs = cluster.machines.map { $0.disk.syncs }
         let sizes = cluster.machines.map { $0.disk.written }
-        cluster.run(milliseconds: 10_000)
+        cluster.run(milliseconds: 40_000)
         #expect(cluster.machines.map { $0.disk.syncs } == syncs)
         #expect(cluster.machines.map { $0.disk.written } == sizes)
         #expect(cluster.machines.allSatisfy { $0.disk.endsWithClosingMark })
@@ -327,6 +311,8 @@ struct FaultTests {
         let old = cluster.machine(victim).disk.copy()
         _ = try scenario.pay(1...20)
         cluster.kill(victim)
+        let third = try #require(cluster.machines.first { $0.node != leader && $0.node != victim }?.node)
+        cluster.kill(third)
         cluster.machine(victim).disk = old
         cluster.start(victim)
         cluster.expect(cluster.machine(victim).has(.fence))
@@ -336,8 +322,6 @@ struct FaultTests {
         cluster.start(victim)
         cluster.kill(leader)
         cluster.start(leader)
-        let third = try #require(cluster.machines.first { $0.node != leader && $0.node != victim }?.node)
-        cluster.kill(third)
         #expect(scenario.decide(scenario.payment(30, from: 0, to: 1), atMost: 3_000) == nil)
         cluster.start(third)
         #expect(scenario.decide(scenario.payment(31, from: 0, to: 1))?.outcome == .accepted)

@@ -29,7 +29,7 @@ struct MeterTests {
         let silent = Engine.meters.map(\.metric.name).filter { name in !samples.contains { $0.hasPrefix(name) } }
         let rare = [
             "suanpan_clock_offset_seconds", "suanpan_shard_blocked", "suanpan_node_state",
-            "suanpan_move_progress_ratio", "suanpan_stranded_replicas",
+            "suanpan_move_progress_ratio", "suanpan_stranded_replicas", "suanpan_fork_index",
         ]
         #expect(Set(silent).isSubset(of: rare))
     }

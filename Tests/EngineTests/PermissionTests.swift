@@ -98,7 +98,7 @@ struct PermissionTests {
         try expect("D...M..O..", submit: ofCreditor.cancelling)
 
         // A new request needs a row.
-        let others: Set<FrameType> = [.hello, .goodbye, .refusal, .feed]
+        let others: Set<FrameType> = [.hello, .goodbye, .refusal, .feed, .suspicion]
         let requests = FrameType.allCases.filter { $0.rawValue < 64 && !"\($0)".hasSuffix("Reply") }
         #expect(tested == Set(requests).subtracting(others))
     }

@@ -16,7 +16,7 @@ struct VersionTests {
         cluster.settle()
         let refusal = try #require(client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && client.connection == nil)
-        #expect(refusal.message.contains("protocol version 6, and the other one version 1"), "\(refusal)")
+        #expect(refusal.message.contains("protocol version 7, and the other one version 1"), "\(refusal)")
     }
 
     @Test("a node that writes other entries is refused, with the reason")
@@ -26,22 +26,7 @@ struct VersionTests {
         // A later program takes the place of node 3.
         cluster.kill(NodeID(3))
         let peer = TestPeer(ReplicaID(3), of: cluster.machine(NodeID(1)), cluster)
-        var notice = WireWriter()
-        notice.u8(0)
-        // Schema, version of the directory, windows, two times, and no leaderships or state hashes.
-        notice.u16(13)
-        notice.u64(0)
-        notice.u32(1)
-        notice.u32(0)
-        notice.u64(0)
-        notice.u64(0)
-        notice.u32(0)
-        // No links, nothing about clients, and no missing runs.
-        notice.u32(0)
-        notice.u32(0)
-        // Two blank marks of disks.
-        for _ in 0..<5 { notice.u64(0) }
-        peer.send(.notice, notice.bytes)
+        peer.sendNotice(schema: 13)
         cluster.settle()
         let refusal = try #require(peer.client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && peer.client.connection == nil)

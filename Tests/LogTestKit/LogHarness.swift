@@ -125,7 +125,8 @@ package final class LogHarness {
         membership: Membership = LogHarness.membership
     ) {
         log.writeCheckpoint(
-            shard: shard, index: index, term: term ?? log.term(of: shard, at: index)!, membership: membership,
+            shard: shard,
+            at: SnapshotHead(index: index, term: term ?? log.term(of: shard, at: index)!, membership: membership),
             content: content, ops: &ops)
         settle()
     }
@@ -134,7 +135,7 @@ package final class LogHarness {
     package func snapshot(_ shard: ShardID, index: LogIndex, term: Term, state: [UInt8]) {
         log.beginSnapshot(shard: shard, index: index, sectionBytes: [UInt64(state.count)], ops: &ops)
         state.withUnsafeBytes { log.appendSnapshot($0, ops: &ops) }
-        log.finishSnapshot(term: term, membership: LogHarness.membership, ops: &ops)
+        log.finishSnapshot(at: SnapshotHead(index: index, term: term, membership: LogHarness.membership), ops: &ops)
         settle()
     }
 

@@ -63,12 +63,12 @@ struct MonitoringTests {
         #expect(Set(tests.map { String($0.1) }) == Set(Self.names))
     }
 
-    /// The script causes each alert on a real cluster, except those that only a bug in Suanpan can cause.
+    /// The script causes each alert on a real cluster, except a fork and those that only a bug in Suanpan can cause.
     @Test func everyAlertIsCaused() throws {
         let lines = try text("scripts/monitoring-test.sh").matches(of: /\nawait_alerts ([A-Za-z ]+)/)
         let caused = lines.flatMap { $0.1.split(separator: " ").map(String.init) }
         let bugs = ["LedgerImbalance", "EventLoopStall", "ReplicaStateMismatch", "IdDecidedTwice"]
-        #expect((caused + bugs).sorted() == Self.names.sorted())
+        #expect((caused + bugs + ["HistoryForked"]).sorted() == Self.names.sorted())
     }
 
     /// The metrics of another version may have other names.

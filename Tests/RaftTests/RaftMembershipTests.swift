@@ -90,7 +90,7 @@ struct RaftMembershipTests {
         #expect(cluster[1].role == .candidate)
     }
 
-    @Test("a replica whose log went back within an incarnation is quarantined")
+    @Test("a replica whose log went back within an incarnation is not counted until it has recovered")
     func regression() {
         let cluster = Self.busy()
         let old = cluster.disk(3)
@@ -101,17 +101,13 @@ struct RaftMembershipTests {
         cluster.crash(replica(3))
         cluster.replaceDisk(replica(3), with: old)
         cluster.restart(replica(3))
-        cluster.run(.milliseconds(300))
-        #expect(alerts == [replica(3)])
-        #expect(cluster[1].followerStatus.first { $0.replica == replica(3) }?.state == .quarantined)
-        #expect(cluster[3].fence.contains(.quarantined))
         cluster.propose(1, "x")
-        cluster.settle(partitioned: [replica(2)])
-        #expect(cluster[1].commit < cluster[1].lastIndex, "a quarantined replica was counted")
-        // It does not vote either: with replica 2 away nobody is elected.
-        cluster.crash(replica(1))
         cluster.run(.seconds(3), partitioned: [replica(2)])
-        #expect(cluster.leader == nil)
+        #expect(alerts == [replica(3)] && cluster[3].fence.contains(.noVote))
+        #expect(cluster[1].commit < cluster[1].lastIndex, "a quarantined replica was counted")
+        #expect(cluster.leader == nil, "a quarantined replica has voted")
+        cluster.run(.seconds(5))
+        #expect(cluster[3].fence.isEmpty && cluster[3].commit == cluster[1].lastIndex)
     }
 
     @Test("a replica with a hole acknowledges up to it, does not campaign, and is back once repaired")

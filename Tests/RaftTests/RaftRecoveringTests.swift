@@ -8,7 +8,7 @@ struct RaftRecoveringTests {
 
     @Test("a fence is written with names")
     func fenceNames() {
-        #expect("\([.noVote, .quarantined] as Fence)" == "noVote quarantined" && "\([] as Fence)" == "none")
+        #expect("\([.noVote, .noState] as Fence)" == "noVote noState" && "\([] as Fence)" == "none")
     }
 
     @Test("a recovering replica neither votes nor acknowledges before a leader has settled that")

@@ -27,7 +27,8 @@ struct TestNode {
 
 /// Some replicas of one group, a network that does what a test says, and disks that sync when a test says.
 final class ReplicaGroup {
-    static let group = ShardID(7)
+    /// With 3, 5 or 7 voters, the successor of this group's leader is the next voter.
+    static let group = ShardID(13)
     private(set) var nodes: [TestNode]
     /// In flight, in the order of sending.
     var network: [RaftMessage] = []

@@ -30,7 +30,7 @@ struct ProfileTests {
         #expect(Set(FaultKind.allCases).subtracting(worlds.flatMap { $0.plan().map(\.kind) }) == duringRecoveries)
         #expect(worlds.map(\.nodes).max() == 9)
         #expect(worlds.map(\.shards).max() == 16)
-        #expect(worlds.map(\.seconds).max() == 60)
+        #expect(worlds.map(\.seconds).max() == 180)
     }
 
     /// A script that misses one of its events is a violation too.

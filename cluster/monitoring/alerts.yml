@@ -40,6 +40,15 @@ groups:
           summary: "Node {{ $labels.node }} and another node have different ledgers of the same shard."
           remedy: "Keep the data of all nodes, and find out which one is wrong: suanpan audit<%dir%>"
           runbook: "docs/reference/metrics.md#alerts"
+      # replicas have different committed entries
+      - alert: SuanpanHistoryForked
+        expr: "min by (cluster, shard, halted) (suanpan_fork_index)"
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "Shard {{ $labels.shard }} forks on node {{ $labels.halted }} at entry {{ printf `%.0f` $value }}."
+          remedy: "Acknowledged payments may be lost. Keep all data, and list both sides: suanpan audit<%dir%>"
+          runbook: "docs/operating/disasters.md#a-shard-has-two-histories"
       # a merge has found an id twice: a bug
       - alert: SuanpanIdDecidedTwice
         expr: "increase(suanpan_ids_decided_twice_total[1h]) > 0"

@@ -7,3 +7,4 @@ load: {rate: 70%, warmUp: 2s}
 faults:
   - {at: 5s, powerOff: site:Shenzhen, for: 8s}
   - {after: 1, wait: 3s, powerOff: site:Beijing, for: 4s}
+expect: {collapse: never}

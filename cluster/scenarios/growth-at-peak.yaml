@@ -6,3 +6,4 @@ cluster: {nodes: 3, shards: 6}
 load: {rate: 70%, warmUp: 2s}
 faults:
   - {at: 5s, add-node: [Beijing, Shanghai, Shenzhen]}
+expect: {collapse: never}

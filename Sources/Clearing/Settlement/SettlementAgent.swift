@@ -49,6 +49,8 @@ package struct SettlementAgent: Sendable {
         case centralBank
         /// This shard does not know of a default yet, or is in another epoch.
         case lagging(ShardID)
+        /// Some shard has two histories, so the reports may lack acknowledged payments.
+        case fork
         /// The ledger does not take a deposit or a withdrawal of this participant that it has lost.
         case transfer(ParticipantID, RecordResult)
     }
@@ -144,6 +146,7 @@ package struct SettlementAgent: Sendable {
             isStale = true
             return .waiting(repair?.window ?? request.window, .lagging(request.shard))
         }
+        if page.hasFork { return .waiting(repair?.window ?? request.window, .fork) }
         guard var new = work else {
             repair?.received(page)
             return .advanced

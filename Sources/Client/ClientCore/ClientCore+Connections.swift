@@ -150,6 +150,7 @@ extension ClientCore {
     mutating func pumpAll(_ now: MonotonicTime, _ out: inout ClientOutput) {
         guard waitingRequests > 0 else { return }
         for route in routes.indices where routes[route].waiting > 0 { pump(route, now, &out) }
+        drainQueues(now, &out)
     }
 
     /// Sends the waiting requests of a route, as long as its leader is known and reachable and can take more.
@@ -186,13 +187,21 @@ extension ClientCore {
                     continue
                 }
                 routes[route].nextReplica = (routes[route].nextReplica + step + 1) % replicas.count
-                let slot = lanes[lane].head
+                let slot = requestToProbe(in: lane)
                 dequeue(slot)
                 send(slot, on: connection, now)
                 routes[route].probe = slot
                 return
             }
         }
+    }
+
+    /// A shard that waits for the directory refuses only new payments. So other requests must not wait behind those.
+    private func requestToProbe(in lane: Int) -> Int32 {
+        var slot = lanes[lane].head
+        guard slab.entries[Int(slot)].lastRefusal == .unavailable else { return slot }
+        while slot != Pending.none, slab.entries[Int(slot)].admitted > 0 { slot = slab.entries[Int(slot)].next }
+        return slot == Pending.none ? lanes[lane].head : slot
     }
 
     private mutating func connect(identity: Int, node: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {

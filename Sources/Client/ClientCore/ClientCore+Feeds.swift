@@ -42,13 +42,33 @@ extension ClientCore {
                 if wasBusy { connections[connection].lastProgress = now }
                 // A node sends something for each subscription every second. So a longer silence is a failure.
                 // If the other replicas have given the node up too, a bank must not wait until its requests time out.
-                if !connections[connection].isSuspect { streams[at].isDeserted = false }
-                if streams[at].isDeserted || now - connections[connection].lastProgress > configuration.silentFeed {
+                let heardAt = nodes[connections[connection].node].lastHeard
+                if streams[at].desertedAt.map({ heardAt >= $0 }) == true { streams[at].desertedAt = nil }
+                keepWitness(of: at, beside: connections[connection].node, now, &out)
+                if streams[at].desertedAt != nil
+                    || now - connections[connection].lastProgress > configuration.silentFeed
+                {
                     drop(connection, now, &out)
                 }
             } else if now >= streams[at].retryAt {
                 subscribeAtReplica(at, now, &out)
             }
+        }
+    }
+
+    /// A bank keeps a connection to a second replica, which tells it when the first one falls silent.
+    private mutating func keepWitness(of at: Int, beside node: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
+        guard !configuration.keepAllConnected, streams[at].subscription.filter.contains(.authorisations),
+            let other = routes[Int(streams[at].subscription.shard.rawValue)].replicas.first(where: { $0 != node })
+        else { return }
+        want(bundles[bundleIndex(streams[at].identity, other)].lowerBound, now, &out)
+    }
+
+    /// Another node misses this one. If this client has not heard it lately either, its feeds go elsewhere.
+    mutating func desertIfSilent(_ node: Int, _ now: MonotonicTime) {
+        guard now - nodes[node].lastHeard >= Limits.heartbeatInterval * 2 else { return }
+        for at in streams.indices where streams[at].connection.map({ connections[$0].node }) == node {
+            streams[at].desertedAt = now
         }
     }
 
@@ -61,7 +81,9 @@ extension ClientCore {
         guard let index = bundle.first(where: { connections[$0].phase == .ready && !connections[$0].isSuspect }) else {
             for index in bundle { want(index, now, &out) }
             if let refusal = mismatch(of: route) { return feedRefused(at, refusal, now, &out) }
-            let isFailing = bundle.contains { connections[$0].failures > 0 || connections[$0].phase == .draining }
+            let isFailing = bundle.contains {
+                connections[$0].failures > 0 || connections[$0].phase == .draining || connections[$0].isSuspect
+            }
             if isFailing { leaveReplica(at, now) }
             return
         }
@@ -80,7 +102,7 @@ extension ClientCore {
 
     private mutating func leaveReplica(_ at: Int, _ now: MonotonicTime) {
         streams[at].connection = nil
-        streams[at].isDeserted = false
+        streams[at].desertedAt = nil
         streams[at].replica += 1
         streams[at].leader = nil
         streams[at].failures += 1
@@ -134,13 +156,16 @@ extension ClientCore {
             out.feeds.append((token, .refused(refusal)))
             return
         }
+        let refuser = streams[at].connection.map { connections[$0].node }
         leaveReplica(at, now)
         guard let named = refusal.leader else { return }
         let (route, leader) = (Int(streams[at].subscription.shard.rawValue), position(of: named))
         let isUnexpected = !routes[route].replicas.contains(leader ?? Route.unknown)
         if isUnexpected { doubtMap(now) }
         // A cursor that is ahead of a replica can only be judged by the leader. During a move, the replicas that the
-        // map wants may all be unable to serve.
-        if refusal.code == .notLeader || isUnexpected { streams[at].leader = leader }
+        // map wants may all be unable to serve. And the leader serves a feed also when the followers lag.
+        if refusal.code == .notLeader || isUnexpected || streams[at].failures == 1 && leader != refuser {
+            streams[at].leader = leader
+        }
     }
 }

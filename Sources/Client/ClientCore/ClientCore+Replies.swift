@@ -38,6 +38,9 @@ extension ClientCore {
             forgetLeader(connections[connection].node)
             leaveFeeds(of: connection, now)
         case .clusterReply where header.request == MapWatch.request: receiveMap(body, on: connection, now, &out)
+        case .suspicion:
+            var reader = WireReader(body)
+            if let node = (try? reader.id(NodeID.self)).flatMap(position(of:)) { desertIfSilent(node, now) }
         case .feed: receiveFeed(header.request, body, on: connection, &out)
         default:
             guard connections[connection].phase != .handshaking, header.request != 0 else { return fail(connection) }
@@ -118,6 +121,7 @@ extension ClientCore {
             return
         }
         replied(slot, by: connection, now, &out)
+        measure(slot, decisions, now)
         for record in 0..<decisions.count {
             out.completions.append(slab.completion(index, record, RecordResult(decisions[record])))
         }
@@ -143,7 +147,7 @@ extension ClientCore {
         }
         for at in streams.indices where Int(streams[at].subscription.shard.rawValue) == route {
             guard let index = streams[at].connection else { continue }
-            streams[at].isDeserted = connections[index].isSuspect && connections[index].node != node
+            if connections[index].isSuspect, connections[index].node != node { streams[at].desertedAt = now }
         }
     }
 
@@ -164,6 +168,9 @@ extension ClientCore {
             return refusedForGood(slot, refusal, now, &out)
         }
         unsend(slot)
+        if refusal.code == .overloaded, !refusal.inDoubt, shedsRefused(slot, now) {
+            return end(slot, .refused(.overloaded), &out)
+        }
         slab.entries[Int(slot)].lastRefusal = refusal.code
         if refusal.inDoubt { slab.entries[Int(slot)].mayBeLogged = true }
         if refusal.code == .diskFull { routes[route].fullDisk = (connections[connection].node, now) }

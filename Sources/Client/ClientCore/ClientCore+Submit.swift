@@ -18,7 +18,7 @@ extension ClientCore {
         slab.entries[index].bytes = Int32(FrameHeader.size + 8 + Instruction.size)
         let route = Int32(topology.slots.route(instruction.id).rawValue)
         begin(slot, identity: identity, route: route, token: token, deadline: deadline, now)
-        dispatch(slot, now, &out)
+        offer(slot, isNewWork: instruction.isNewWork, now, &out)
         return true
     }
 
@@ -108,14 +108,18 @@ extension ClientCore {
         let count = slab.batches[index].records.count
         slab.entries[index].count = Int32(count)
         slab.entries[index].bytes = Int32(FrameHeader.size + 8 + count * Instruction.size)
-        dispatch(slot, now, &out)
+        // The order within a request may matter, so one with responses and new payments stays whole, and passes.
+        let isNewWork =
+            slab.batches[index].records.contains(where: \.isNewWork)
+            && !slab.batches[index].records.contains { $0.act?.isEnd == true }
+        offer(slot, isNewWork: isNewWork, now, &out)
     }
 
     // MARK: - Sending
 
     /// Sends a new request at once if nothing waits before it; otherwise puts it into its lane.
     @inline(__always)
-    private mutating func dispatch(_ slot: Int32, _ now: MonotonicTime, _ out: inout ClientOutput) {
+    mutating func dispatch(_ slot: Int32, _ now: MonotonicTime, _ out: inout ClientOutput) {
         let (identity, route) = (slab.entries[Int(slot)].identity, slab.entries[Int(slot)].route)
         let lane = laneIndex(identity, route)
         if lanes[lane].isEmpty, now >= routes[Int(route)].holdUntil, routes[Int(route)].leader != Route.unknown,

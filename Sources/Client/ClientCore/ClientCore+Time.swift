@@ -18,7 +18,10 @@ extension ClientCore {
         fired.removeAll(keepingCapacity: true)
         wheel.advance(to: now, &slab.entries, &fired)
         for slot in fired { timerFired(slot, now, &out) }
-        watchConnections(now, &out)
+        // After a stall of this program, replies may wait unread in its sockets. The next tick comes after them.
+        let wasStalled = slab.used > 0 && now - tickedAt > configuration.backoffMaximum && !hasSkippedWatch
+        (tickedAt, hasSkippedWatch) = (now, wasStalled)
+        if !wasStalled { watchConnections(now, &out) }
         probeSilentLeaders(now, &out)
         if now >= watch.dueAt { requestMap(now, &out) }
         if !streams.isEmpty { followFeeds(now, &out) }
@@ -186,6 +189,10 @@ extension ClientCore {
         case .held, .parked: break
         case .sent: unsend(slot)
         case .waiting: dequeue(slot)
+        case .queued: leaveQueue(slot)
+        }
+        if case let count = slab.entries[Int(slot)].admitted, count > 0 {
+            admissions[Int(slab.entries[Int(slot)].route)].end(Int(count))
         }
         endProbe(slot)
         wheel.clear(slot, &slab.entries)

@@ -4,7 +4,7 @@ import SuanpanWire
 /// The client side of the protocol, as a state machine without I/O.
 ///
 /// ```
-///   submit ──▶ route by id ──▶ lane (identity, shard) ──▶ connection to the shard's leader ──▶ output bytes
+///   submit ──▶ `Admission` ──▶ lane (identity, shard) ──▶ connection to the shard's leader ──▶ output bytes
 ///                                ▲    window full,             │
 ///                                │    no leader, backoff       ├─▶ reply ──▶ completions
 ///                                └──── refusal, loss, silence ─┘
@@ -34,6 +34,8 @@ package struct ClientCore {
     var watch: MapWatch
     /// One for each shard, then one for each node.
     var routes: [Route]
+    /// One for each shard.
+    var admissions: [Admission]
     /// The lane of (identity, route) is at `route * identityCount + identity`.
     var lanes: [Lane]
     var connections: [Connection] = []
@@ -53,11 +55,14 @@ package struct ClientCore {
     var streams: [FeedStream] = []
     /// When `followFeeds` last ran.
     var feedsFollowedAt = MonotonicTime(0)
+    /// When `tick` last ran, and whether it has left silent connections alone.
+    var tickedAt = MonotonicTime(0)
+    var hasSkippedWatch = false
     var random: SeededRandom
     /// Decides which of an identity's connections to a node is tried first. It changes with each flush, so
     /// that the requests of one flush share a write.
     var rotation = 0
-    /// Requests that wait in all lanes.
+    /// Requests that wait in all lanes, or for their admission.
     package internal(set) var waitingRequests = 0
 
     /// - Parameter identities: number of certificates of the owner. Each one gets its own connections.
@@ -75,6 +80,7 @@ package struct ClientCore {
         wheel = TimerWheel(now: now)
         let position = { (id: NodeID) in topology.nodes.firstIndex { $0.id == id } }
         routes = topology.placements.map { Route(replicas: $0.nodes.compactMap(position)) }
+        admissions = routes.map { _ in Admission() }
         lanes = [Lane](repeating: Lane(), count: identities * routes.count)
         openBatch = [Int32](repeating: Pending.none, count: routes.count)
         random = SeededRandom(seed: configuration.seed)

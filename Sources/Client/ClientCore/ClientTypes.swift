@@ -19,6 +19,9 @@ package struct ClientConfiguration: Sendable {
     package var maximumInflightBytes = Limits.connectionWindowBytes * 3 / 4
     /// Maximum number of undecided requests of one shard. Further ones wait.
     package var maximumInflightOfShard = Int.max
+    /// Whether new payments end as `overloaded` if they wait too long for their `Admission`. A sender that itself waits
+    /// for results before it sends more has nothing to gain from that.
+    package var sheds = true
     /// If a connection is silent for this long although replies are due, the client probes other replicas for the
     /// leader. A distant node gets as much more as its messages need. The other nodes notice a silent leader at about
     /// this time.
@@ -58,7 +61,8 @@ package enum RecordResult: Hashable, Sendable {
     case decided(Decision)
     /// The id was decided earlier with another body.
     case conflict(Decision)
-    /// The record is not decided and will not be: it was never sent, or was refused before any leader logged it.
+    /// This call has decided nothing: the record was never sent, or was refused before any leader logged it. An
+    /// earlier call with the same id may have, so keep the id for a retry.
     case refused(RefusalCode)
     /// The deadline passed without a reply. The record may have been accepted, or may still be accepted: retry with the
     /// same id. A reply `dayNotOpen` to that is not final while the day may still open.

@@ -118,7 +118,7 @@ struct FeedStream {
     var retryAt: MonotonicTime
     /// Each attempt has its own number. So frames of an earlier one are not mistaken for frames of the present one.
     var attempt: UInt64 = 0
-    /// The shard has found another leader while `connection` was silent.
-    var isDeserted = false
+    /// When the client learnt that other nodes miss the node of `connection` too.
+    var desertedAt: MonotonicTime?
     var isOver = false
 }

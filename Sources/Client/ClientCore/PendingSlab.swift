@@ -3,6 +3,8 @@ import SuanpanWire
 
 enum PendingState: UInt8 {
     case free
+    /// It waits for its `Admission`.
+    case queued
     /// It waits in its lane.
     case waiting
     /// It is in flight on `connection`.
@@ -34,6 +36,8 @@ struct Pending {
     var connection = Pending.none
     /// Number of records.
     var count: Int32 = 1
+    /// The records with which it counts in its `Admission`.
+    var admitted: Int32 = 0
     /// Its contents are in `PendingSlab.batches`. Otherwise its single record is in `PendingSlab.records`.
     var isBatch = false
     var bytes: Int32 = 0
@@ -47,6 +51,7 @@ struct Pending {
     var token: UInt64 = 0
     var deadline = MonotonicTime(0)
     var due = MonotonicTime(0)
+    var offeredAt = MonotonicTime(0)
     var sentAt = MonotonicTime(0)
 }
 

@@ -88,7 +88,7 @@ package struct BackupRestore {
         var writer = WireWriter()
         SnapshotChunk(
             shard: info.shard, id: 0,
-            head: SnapshotHead(index: info.index, term: info.term, membership: info.membership),
+            head: info.head,
             stateBytes: UInt64(state.count), indexBytes: UInt64(index.count), checksum: crc32c(bytes),
             offset: UInt64(offset)
         ).encode(into: &writer)

@@ -32,6 +32,21 @@ public struct ClusterMap: Hashable, Sendable {
         }
     }
 
+    /// A replica has other committed entries than the quorum of its shard (docs/internals/decisions/0043-forks.md).
+    public struct Fork: Hashable, Sendable {
+        public var shard: ShardID
+        public var replica: ReplicaID
+        /// The first entry that is known to differ.
+        public var index: LogIndex
+        /// Both sides are known to share the ordinals below this one. `certainAt` is the ledger time of the last.
+        public var certain = Ordinal.zero
+        public var certainAt = WallTime.zero
+
+        public init(_ shard: ShardID, of replica: ReplicaID, at index: LogIndex) {
+            (self.shard, self.replica, self.index) = (shard, replica, index)
+        }
+    }
+
     /// 1 for the first map, and one more with each change. The upper 24 bits are the `epoch`.
     public var number: UInt64 = 1
     /// The random number of the `cluster init` that founded the cluster. Nodes of two foundings refuse each other.
@@ -55,6 +70,8 @@ public struct ClusterMap: Hashable, Sendable {
     public var survivors: [Survivor] = []
     /// Of all epochs, oldest first.
     public var losses: [Loss] = []
+    /// Those of this epoch. While there is one, no window is settled.
+    public var forks: [Fork] = []
 
     /// The first map of a cluster.
     public init(_ topology: ClusterTopology, founding: UInt64) {

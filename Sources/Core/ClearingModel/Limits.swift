@@ -137,11 +137,10 @@ public enum Limits {
     /// The time between two ticks of a node. An idle node ticks less often.
     public static let tickInterval = MonotonicTime.Span.milliseconds(4)
     public static let idleTickInterval = MonotonicTime.Span.milliseconds(25)
-    /// A round of a loaded node ends at once with `roundRecords`, at a tick with `tickRecords`, and after `roundTicks`
-    /// with fewer (see `Batching`).
+    /// A round of a loaded node ends at once with `roundRecords`, and otherwise at the next tick. A wait that gathers
+    /// `tickRecords` was useful (see `Batching`).
     public static let roundRecords: UInt64 = 512
     public static let tickRecords: UInt64 = 32
-    public static let roundTicks = 4
     public static let preferredLeaderStable = MonotonicTime.Span.seconds(10)
     public static let leadershipTransferTimeout = MonotonicTime.Span.milliseconds(300)
     public static let leaderSyncWarning = MonotonicTime.Span.milliseconds(500)
@@ -161,7 +160,8 @@ public enum Limits {
     public static let linkSilence = MonotonicTime.Span.seconds(1)
 
     // Log
-    public static let segmentBytes = 256 << 20
+    /// A start reads the whole active segment, so this size bounds the time of a restart.
+    public static let segmentBytes = 64 << 20
     public static let batchAlignment = 4_096
     /// Log bytes that are written and not synced yet, over all shards of a node.
     public static let maximumUnsyncedBytes = 64 << 20
@@ -193,7 +193,7 @@ public enum Limits {
     public static let memtableWeight = 8
     /// Pages of runs that a node reads at the same time.
     public static let pageReads = 64
-    /// A node reads all its runs once in this time, to find damage.
+    /// A node reads all its entries, checkpoints and runs once in this time, to find damage.
     public static let scrubPeriod = MonotonicTime.Span.seconds(7 * 86_400)
 
     // Credits and business days

@@ -5,30 +5,31 @@ import SuanpanClearingModel
 /// (docs/internals/decisions/0033-rounds.md).
 ///
 /// While requests come one at a time, every iteration ends a round. When a request meets an earlier one that is
-/// undecided, the node is *loaded*, and its rounds wait:
-///
-/// | records since the last round | the round ends |
-/// | --- | --- |
-/// | `Limits.roundRecords` | at once |
-/// | `Limits.tickRecords` | at the next tick |
-/// | fewer | after a tick without new records, or after `Limits.roundTicks` |
+/// undecided, the node is *loaded*: a round then waits for the next tick, or for `Limits.roundRecords`. A node whose
+/// ticks come late is *starved* of CPU time. It also waits for the round before, and so makes fewer and larger rounds.
 ///
 /// Callers that wait for their replies send nothing meanwhile. So a node whose waits gather nothing stops waiting.
 struct Batching {
     /// How long the node counts as loaded after two requests have met, and as busy after it has applied an entry.
     private static let memory = MonotonicTime.Span.milliseconds(100)
     /// After so many useless waits in a row, the node does not wait for this long.
-    private static let (uselessLimit, pause) = (4, MonotonicTime.Span.seconds(1))
+    private static let (uselessLimit, pause) = (8, MonotonicTime.Span.seconds(1))
+    /// The longest wait for the round before.
+    private static let longestRound = MonotonicTime.Span.milliseconds(30)
 
+    /// The last tick of a loaded node, and until when it counts as starved because a tick was late.
+    private var tickedAt: MonotonicTime?
+    private var starvedUntil = MonotonicTime(0)
+    private var roundBegan = MonotonicTime(0)
     private var busyUntil = MonotonicTime(0)
     private var loadedUntil = MonotonicTime(0)
     private var pausedUntil = MonotonicTime(0)
-    /// The records that the node had accepted in all, at the end of the last iteration, tick and round.
-    private var accepted = (iteration: UInt64(0), tick: UInt64(0), round: UInt64(0))
+    /// The records that the node had accepted in all, at the end of the last iteration and round.
+    private var accepted = (iteration: UInt64(0), round: UInt64(0))
     /// Whether records were undecided at the end of the last iteration.
     private var hadUndecided = false
-    /// The ticks of this round that have found new records.
-    private var ticks = 0
+    /// When the node last accepted a record.
+    private var acceptedAt = MonotonicTime(0)
     private var uselessWaits = 0
 
     func isBusy(_ now: MonotonicTime) -> Bool { now < busyUntil }
@@ -39,30 +40,33 @@ struct Batching {
     ///
     /// - Parameters:
     ///   - records: how many records the node has accepted since its start.
-    ///   - hasUndecided: whether some of them are undecided now.
-    mutating func endsRound(now: MonotonicTime, isTick: Bool, records: UInt64, hasUndecided: Bool) -> Bool {
+    ///   - undecided: how many of them are undecided now.
+    mutating func endsRound(now: MonotonicTime, isTick: Bool, records: UInt64, undecided: Int) -> Bool {
         if records > accepted.iteration {
             noteWork(now)
+            acceptedAt = now
             if hadUndecided, now >= pausedUntil { loadedUntil = now + Self.memory }
         }
-        (accepted.iteration, hadUndecided) = (records, hasUndecided)
-        if now < loadedUntil, records - accepted.round < Limits.roundRecords {
-            guard isTick, endsAtTick(now, records) else { return false }
+        (accepted.iteration, hadUndecided) = (records, undecided > 0)
+        if isTick {
+            if let tickedAt, now - tickedAt > Limits.tickInterval * 3 { starvedUntil = now + Self.memory * 2 }
+            tickedAt = now < loadedUntil ? now : nil
         }
-        if ticks > 1 || records - accepted.round >= Limits.tickRecords { uselessWaits = 0 }
-        (accepted.tick, accepted.round, ticks) = (records, records, 0)
+        if now < loadedUntil, records - accepted.round < Limits.roundRecords {
+            let awaitsRound =
+                now < starvedUntil && undecided > records - accepted.round && now - roundBegan < Self.longestRound
+            guard isTick, !awaitsRound else { return false }
+            if records > accepted.round { judgeWait(now, gathered: records - accepted.round) }
+        }
+        (accepted.round, roundBegan) = (records, now)
         return true
     }
 
-    private mutating func endsAtTick(_ now: MonotonicTime, _ records: UInt64) -> Bool {
-        if records > accepted.tick {
-            accepted.tick = records
-            ticks += 1
-            return records - accepted.round >= Limits.tickRecords || ticks == Limits.roundTicks
-        }
-        if ticks == 1 { uselessWaits += 1 }
+    /// A wait was useless if it has gathered few records, and none in its second half.
+    private mutating func judgeWait(_ now: MonotonicTime, gathered: UInt64) {
+        let isUseless = gathered < Limits.tickRecords && (now - acceptedAt) * 2 >= Limits.tickInterval
+        uselessWaits = isUseless ? uselessWaits + 1 : 0
         if uselessWaits == Self.uselessLimit { (loadedUntil, pausedUntil, uselessWaits) = (now, now + Self.pause, 0) }
-        return true
     }
 }
 
@@ -72,7 +76,7 @@ extension Engine {
     package var tickInterval: MonotonicTime.Span {
         let isIdle =
             phase == .running && !batching.isBusy(now) && !subscriptions.hasBacklog && !runs.isBuilding
-            && groups.all.allSatisfy { $0.raft.leader != nil }
+            && !scrubber.isHurried && groups.all.allSatisfy { $0.raft.leader != nil }
         return isIdle ? Limits.idleTickInterval : Limits.tickInterval
     }
 }

@@ -16,6 +16,7 @@ extension Engine {
         // Everything else is only a consequence.
         if group.awaitsDate(in: self) { return [clockAheadOfLog(of: group)] }
         var found = group.clearing.map(blockers) ?? []
+        found += [forkBlocker(of: group), group.clearing?.rulesBlocker(now: now)].compactMap { $0 }
         if let ahead = ledgerAheadMicros(of: group), ahead > Self.aheadTolerance {
             found.append(
                 Blocker(

@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanLedger
+import SuanpanLogStore
 import SuanpanRaft
 import SuanpanWire
 
@@ -66,6 +67,17 @@ extension Engine {
     package var shardsAwaitingDate: [ShardID] {
         groups.all.filter { $0.isReady && $0.awaitsDate(in: self) }.map(\.shard)
     }
+
+    /// The address of the log's next write batch.
+    package var logEndAddress: LogAddress { log.lastAddress }
+
+    /// How far this node knows the log of a peer to be durable.
+    package func knownLogEnd(of replica: ReplicaID) -> LogAddress? {
+        peer(replica.node).flatMap { $0.mark.incarnation == replica.incarnation ? $0.mark.synced : nil }
+    }
+
+    /// Whether this node has found that its disk is an old image, and would still know it after a crash.
+    package var hasFencedOldImage: Bool { isOldImage && phase != .starting && log.syncedThrough >= fencedAt }
 
     /// The current membership of a group. Empty if this node has no replica of the group.
     package func membership(of shard: ShardID) -> Membership { groups[shard]?.raft.inspectMembership() ?? .empty }

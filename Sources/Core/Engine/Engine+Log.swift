@@ -31,7 +31,7 @@ extension Engine {
         case .checkpointFailed(let shard, let index, let error): checkpointFailed(shard, index, error)
         case .checkpointDamaged(let shard, let index):
             emit(.checkpointDamaged, of: shard, ["index": "\(index)"])
-            if let group = groups[shard], log.checkpoints(of: shard).isEmpty { takeCheckpoint(group) }
+            if let group = groups[shard] { takeCheckpoint(group) }
         case .damaged(let shard, let from, let through, let file, let offset):
             foundDamage(shard, from: from, through: through, file: file, offset: offset)
         case .holesFilled(let shard): holesFilled(shard)
@@ -58,6 +58,16 @@ extension Engine {
                 "the log cannot be written: \(error). What the page cache holds is unknown; the process ends. "
                     + "Check the disk, then start the node again")
         }
+    }
+
+    /// Lets the scrubber take the steps that are due.
+    func scrub() {
+        let pass = scrubber.progress.begun
+        while scrubber.isDue(now) {
+            scrubber.step(&log, now: now, random: &random, ops: &effects.disk, events: &logEvents.waiting)
+        }
+        if scrubber.progress.begun > pass { maps.scrub(in: self) }
+        drainLogEvents()
     }
 
     /// Requests entries from the log. `logRead` receives them.

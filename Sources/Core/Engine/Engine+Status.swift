@@ -10,9 +10,9 @@ extension Engine {
     /// two.
     private static let electionWait = MonotonicTime.Span.seconds(4)
 
-    /// The commands for a node whose data is of no use to its shards any more.
+    /// What to do with a node whose data is of no use to its shards any more. It may have payments that no other has.
     static func newDisk(for node: NodeID) -> String {
-        "suanpan cluster restart \(node) --wipe"
+        "stop node \(node), move its data directory to a safe place, and start it again"
     }
 
     /// Why this node's replica of a shard is not voting: the others cannot rely on it for their quorum. `nil` = it
@@ -24,12 +24,7 @@ extension Engine {
         }
         guard let group = groups[shard], !group.isLeftOver else { return nil }
         let fence = group.raft.fence
-        if group.raft.halted != nil {
-            return NodeStatus.NotVoting(NodeStatus.NotVoting.contradiction, do: "suanpan audit; then \(anew)")
-        }
-        if fence.contains(.quarantined) {
-            return NodeStatus.NotVoting("its disk has lost entries that it had acknowledged", do: anew)
-        }
+        if let contradiction = contradiction(in: group) { return contradiction }
         if peers.count(where: \.hasOtherTopology) * 2 > peers.count {
             return NodeStatus.NotVoting(
                 "most nodes belong to another founding of the cluster", do: anew)

@@ -56,6 +56,9 @@ package final class Engine {
     /// Where the recovered log ended, and whether a peer has known a longer one.
     var startAddress: LogAddress?
     var isOldImage = false
+    /// The last record with a fence that the old image has caused.
+    var fencedAt = LogSequence.zero
+    package let scrubber: Scrubber
     /// Free bytes in the file system of the data directory, as last measured.
     package internal(set) var freeBytes: UInt64?
     /// The memory that the process may still take. The node sets it about once a second.
@@ -79,6 +82,8 @@ package final class Engine {
     var removals: [(shard: ShardID, begins: LogSequence)] = []
     /// The wanted replicas that were reported because they `isAheadOfShard`.
     var barred: Set<ShardID> = []
+    /// The replicas that this process has rebuilt, because a quorum had another state.
+    var rebuilt: Set<ShardID> = []
     /// Position of the group with which `checkpointLaggards` continues.
     var nextLaggard = 0
     /// Effects that the last called Raft replica has returned.
@@ -164,6 +169,7 @@ package final class Engine {
         runs = RunStore(
             cluster: topology.cluster, shards: shards.filter { !$0.isDirectory },
             runRecords: configuration.ledgerOptions.runRecords, options: configuration.runOptions)
+        scrubber = Scrubber(runs, period: configuration.scrubPeriod, now: now)
     }
 
     package var isRunning: Bool { phase == .running }
@@ -218,10 +224,13 @@ package final class Engine {
             endSilentLinks()
             sendNotices()
             subscriptions.watch(in: self)
+            watchDelays()
+            housekeeping.preferReadyLeaders(in: self)
         }
         directory?.tick(in: self)
         let newest = newestDirectory
         for shard in groups.clearing { shard.tick(now: now, wall: self.wall, newest: newest, in: self) }
+        if scrubber.isDue(now) { scrub() }
         tickRuns()
         subscriptions.tick(in: self)
         closeIdleLog()
@@ -243,7 +252,7 @@ package final class Engine {
         }
         let endsRound = batching.endsRound(
             now: now, isTick: isTick, records: metrics.submittedRecords,
-            hasUndecided: groups.clearing.contains { $0.queuedRecords > 0 })
+            undecided: groups.clearing.reduce(0) { $0 + $1.queuedRecords })
         if endsRound {
             for shard in groups.clearing where !shard.isQuiet { shard.sendCredits(now: now, in: self) }
             deliverLoopback()

@@ -19,6 +19,9 @@ package struct EngineConfiguration: Sendable {
     /// How long days are retained, and how often checkpoints are taken. Must be the same on all nodes of a cluster.
     package var ledgerOptions: LedgerOptions
     package var runOptions = RunStore.Options()
+    package var scrubPeriod = Limits.scrubPeriod
+    /// The simulator also tries small queues.
+    package var shardQueueRecords = Limits.shardQueueRecords
     package var horizonDelay = Limits.horizonDelay
     /// See `NodeFaults.discardsLog`.
     package var discardsLog = false

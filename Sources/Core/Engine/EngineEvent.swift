@@ -71,7 +71,8 @@ package struct EngineEvent: Sendable {
         case replicaBarred = "replica_barred"
         case oldImage = "disk_copied_back"
         case stateMismatch = "state_mismatch"
-        case peerStateMismatch = "peer_state_mismatch"
+        case entriesMismatch = "entries_mismatch"
+        case replicaRebuilt = "replica_rebuilt"
         // The disk
         case diskFull = "disk_full"
         case diskRecovered = "disk_recovered"
@@ -146,7 +147,7 @@ package struct EngineEvent: Sendable {
             case .learnerPromoted: (.notice, "a learner becomes a voter")
             case .replicaRemoved: (.notice, "replica removed; its state is deleted")
             case .replicaCameBackEmpty: (.warning, "replica came back empty; not voting until it has caught up")
-            case .replicaQuarantined: (.error, "replica lost acknowledged entries; not voting")
+            case .replicaQuarantined: (.error, "replica lost acknowledged entries; it gets them again")
             case .replicaHalted: (.error, "replica halted")
             case .replicaFenced: (.error, "replica fenced")
             case .fence: (.notice, "the replica's fence has changed")
@@ -157,7 +158,8 @@ package struct EngineEvent: Sendable {
             case .replicaBarred: (.error, "this disk knows entries that the shard has lost, so it gets no replica")
             case .oldImage: (.error, "this disk is an old image; not voting until it has caught up")
             case .stateMismatch: (.error, "two replicas hold different states")
-            case .peerStateMismatch: (.error, "a peer holds a different state")
+            case .entriesMismatch: (.error, "two replicas have committed different entries")
+            case .replicaRebuilt: (.error, "a quorum has another state from the same entries; fetching a snapshot")
             case .diskFull: (.error, "disk full, no new work is accepted; free space or move the node")
             case .diskRecovered: (.notice, "disk has free space again")
             case .segmentExpired: (.info, "segment expired")

@@ -3,6 +3,9 @@ import SuanpanRaft
 
 /// The work that a running engine does once a second.
 final class Housekeeping {
+    /// A replica with more entries than this to apply is *behind*.
+    private static let behind = Limits.maximumInflightEntries / 2
+
     private let startedAt: MonotonicTime
     private var lastRun = MonotonicTime(0)
     private var hasReportedBootstrapWait = false
@@ -37,7 +40,6 @@ final class Housekeeping {
         engine.runCopier.watch(in: engine)
         engine.repairHoles()
         engine.requestStates()
-        engine.watchDisputes()
         engine.duplicateCheck.watch(in: engine)
         engine.snapshotSender.watch(in: engine)
         engine.snapshotReceiver.watch(in: engine)
@@ -48,7 +50,6 @@ final class Housekeeping {
         returnPreferredLeaders(in: engine)
         reportBootstrapWait(in: engine)
         watchLeaders(in: engine)
-        engine.watchFollowerDelays()
         engine.windowWatch.run(in: engine)
         reportLeaderless(in: engine)
         engine.watchConnections()
@@ -62,15 +63,33 @@ final class Housekeeping {
         }
     }
 
+    /// A replica that has much to apply campaigns late. If it wins all the same, it hands over as soon as a readier one
+    /// has its log. Runs at every heartbeat.
+    func preferReadyLeaders(in engine: Engine) {
+        for group in engine.groups.all {
+            let readier = group.comparison.others.filter { $0.claim.applied.index - group.applied > Self.behind }
+            group.raft.isBehind = !readier.isEmpty
+            guard group.isLeader, !group.isReady, !readier.isEmpty else { continue }
+            transferLeadership(of: group, among: readier.map(\.node), in: engine)
+        }
+    }
+
+    /// Whether the replica of another node would be ready at once, as its last notice shows.
+    private func hasCaughtUp(_ node: NodeID, in group: Group) -> Bool {
+        group.comparison.others.contains {
+            $0.node == node && $0.claim.committed.index - $0.claim.applied.index <= Self.behind
+        }
+    }
+
     /// - Returns: whether one of these nodes is fit to lead.
     @discardableResult
     func transferLeadership(of group: Group, among nodes: [NodeID], in engine: Engine) -> Bool {
         // Clients certainly reach a node that keeps sending them here.
-        func rank(_ follower: FollowerStatus) -> (Int, Int, LogIndex) {
+        func rank(_ follower: FollowerStatus) -> (Int, Int, Int, LogIndex) {
             let peer = engine.peer(follower.replica.node)
             return (
                 peer?.notice?.redirected.isEmpty == false ? 1 : 0, peer?.isWhole(group.shard) == true ? 1 : 0,
-                follower.match
+                hasCaughtUp(follower.replica.node, in: group) ? 1 : 0, follower.match
             )
         }
         let fit = group.raft.followerStatus.filter {
@@ -147,7 +166,7 @@ final class Housekeeping {
         for group in engine.groups.all where group.isLeader && group.wanted.first != engine.me.node {
             guard engine.now - group.lastPreferredTry >= group.preferredBackOff,
                 let target = group.raft.wantsPreferredTransfer, let peer = engine.peer(target.node), peer.mayLead,
-                peer.isWhole(group.shard)
+                peer.isWhole(group.shard), hasCaughtUp(peer.node, in: group)
             else { continue }
             // A shard that clients use does not go to a node that none of them has found yet.
             if peer.notice?.isUntried == true, engine.clientReach.isInUse { continue }

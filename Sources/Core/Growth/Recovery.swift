@@ -35,6 +35,9 @@ package struct Recovery: Sendable {
         package let sources: [Source]
         /// The disks that must never run again.
         package let lostDisks: [ReplicaID]
+        /// The replicas with other committed entries than their shard's source, and where their logs end. The end is
+        /// `nil` if the disk is gone.
+        package let forks: [ClusterMap.Fork: LogEnd?]
     }
 
     /// Only `overtaken` can come after `confirm`.
@@ -199,7 +202,8 @@ package struct Recovery: Sendable {
         if mayWait, mayElect || (leaderless.isEmpty ? isUnfinished : !unnamed.isEmpty) { return .pause }
         // The central bank or the backup may know an epoch that was interrupted, or that old disk images lack.
         let epoch = max(map.epoch, recorded)
-        guard isForced || isUnfinished || !leaderless.isEmpty || survivors.allSatisfy({ $0.map?.epoch != epoch }) else {
+        let lostShards = shards.filter { leaderless.contains($0) || !forks(of: $0, map).isEmpty }
+        guard isForced || isUnfinished || !lostShards.isEmpty || survivors.allSatisfy({ $0.map?.epoch != epoch }) else {
             return .done(nil)
         }
         guard unnamed.isEmpty else { throw .silent(unnamed) }
@@ -214,7 +218,11 @@ package struct Recovery: Sendable {
             else { throw .givenUp(node) }
         }
         guard epoch < .last else { throw .exhausted }
-        return .confirm(try makePlan(for: leaderless, in: epoch.next, after: map))
+        return .confirm(try makePlan(for: lostShards, in: epoch.next, after: map))
+    }
+
+    private func forks(of shard: ShardID, _ map: ClusterMap) -> [ClusterMap.Fork] {
+        (map.forks + survivors.filter { $0.map?.epoch == map.epoch }.flatMap(\.forks)).filter { $0.shard == shard }
     }
 
     private func makePlan(for lost: [ShardID], in epoch: Epoch, after old: ClusterMap) throws(Refusal) -> Plan {
@@ -228,8 +236,19 @@ package struct Recovery: Sendable {
             if !source.needsBackup, let best = usable.max(by: { $0.applied < $1.applied }) {
                 (loss.certain, loss.certainAt) = (best.applied, best.end.ledgerTime)
             }
+            // Subscribers may have followed the other side of a fork.
+            for fork in forks(of: source.shard, old) where !fork.shard.isDirectory && fork.certain <= loss.certain {
+                (loss.certain, loss.certainAt) = (fork.certain, fork.certainAt)
+            }
             return loss
         }
+        var givenUp: [ClusterMap.Fork: LogEnd?] = [:]
+        for source in sources {
+            for fork in forks(of: source.shard, old) where fork.replica.node != source.node {
+                givenUp.updateValue(survivors.first { $0.replica == fork.replica }?[fork.shard]?.end, forKey: fork)
+            }
+        }
+        map.forks = []
         map.survivors = []
         var lostDisks: [ReplicaID] = []
         for node in old.topology.nodes.map(\.id) {
@@ -247,16 +266,20 @@ package struct Recovery: Sendable {
         var bytes = WireWriter()
         map.encode(into: &bytes)
         guard bytes.count < Limits.maximumSectionBytes - 8 else { throw .exhausted }
-        return Plan(map: map, sources: sources, lostDisks: lostDisks)
+        return Plan(map: map, sources: sources, lostDisks: lostDisks, forks: givenUp)
     }
 
     /// The newest log has every committed entry that any of the others has.
     private func choose(_ shard: ShardID, _ map: ClusterMap) throws(Refusal) -> Source {
-        let usable = survivors.compactMap { reply in
+        // A replica that the plan gives up is not halted for a moment if its node restarts.
+        let forked = plan?.forks.keys.filter { $0.shard == shard }.map(\.replica) ?? []
+        let usable = survivors.filter { !forked.contains($0.replica) }.compactMap { reply in
             reply[shard].flatMap { $0.isUsable ? (node: reply.replica.node, end: $0.end) : nil }
         }
         let (best, left) = (usable.max { $0.end.isBehind($1.end) }, usable.count { $0.end.index > .zero })
-        let saved = backup?.ends.first { $0.shard == shard }
+        // The backup may have followed the side of a fork that is given up.
+        let isForked = left > 0 && !(forked.isEmpty && forks(of: shard, map).isEmpty)
+        let saved = isForked ? nil : backup?.ends.first { $0.shard == shard }
         // A replica that ends where the backup does may be from an interrupted restore, and still lack its runs.
         if let best, left > 0, saved?.isBehind(best.end) ?? true {
             return Source(node: best.node, end: best.end, needsBackup: false, replicasLeft: left)
@@ -297,7 +320,7 @@ package struct Recovery: Sendable {
         // The directory begins the epoch after all others.
         let shards = map.topology.placements.map(\.shard)
         guard let late = shards.last(where: { leader(of: $0)?.epoch != epoch }) else {
-            return step = .done(Plan(map: map, sources: sources, lostDisks: plan.lostDisks))
+            return step = .done(Plan(map: map, sources: sources, lostDisks: plan.lostDisks, forks: plan.forks))
         }
         let name = late.isDirectory ? "the directory" : "shard \(late)"
         waitingFor = name + (leader(of: late) == nil ? " has no leader" : " has not begun epoch \(epoch)")

@@ -45,7 +45,10 @@ package struct CheckpointInfo: Hashable, Sendable {
     package var membership: Membership
     /// Whether a peer has sent it. A replica writes its own checkpoints only after its log has their entries.
     package var isSnapshot: Bool
+    /// See `SnapshotHead.chain`.
+    package var chain: UInt64
 
+    package var head: SnapshotHead { SnapshotHead(index: index, term: term, membership: membership, chain: chain) }
     var file: FileName { .checkpoint(shard, index) }
 }
 
@@ -179,7 +182,7 @@ package enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     private static let anew =
-        "empty the data directory and start the node again; it then joins with a new incarnation"
+        "move the data directory away and start the node again; it then joins with a new incarnation"
 
     package var description: String {
         switch self {

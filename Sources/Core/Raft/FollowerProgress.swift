@@ -9,7 +9,7 @@ package enum FollowerState: Hashable, Sendable {
     case replicate
     /// The follower needs entries from before the log's start, so it waits for a snapshot.
     case snapshot
-    /// The follower's log is shorter than what it had acknowledged. The leader ignores this follower.
+    /// The follower's log is shorter than what it had acknowledged. The leader ignores it until it is recovering.
     case quarantined
 }
 

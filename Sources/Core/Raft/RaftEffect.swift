@@ -31,7 +31,7 @@ package enum RaftEffect: Hashable, Sendable {
     case needsSnapshot(for: ReplicaID)
     /// The newest membership entry is committed.
     case membershipCommitted(Membership)
-    /// This follower's log ends before entries that it had acknowledged. The leader ignores it. Raise an alert.
+    /// This follower's log ends before entries that it had acknowledged. It has to recover. Raise an alert.
     case quarantined(ReplicaID)
     /// Another replica of this group started on a new disk, although the group has existed for some time: it lost its
     /// data. It does not vote until a leader has sent it a recovery grant.
@@ -42,8 +42,10 @@ package enum RaftEffect: Hashable, Sendable {
 
 /// The contradictions that stop a replica. None of them can follow from faults that Raft tolerates.
 package enum HaltReason: Hashable, Sendable {
-    /// A leader sent a different entry for an index that was already committed here.
+    /// A leader or a quorum has another entry at an index that is committed here.
     case committedConflict(LogIndex)
+    /// The caller has found that the entries up to here give this replica another state than its quorum.
+    case otherState(LogIndex)
     /// One term had two leaders. This is the second one.
     case secondLeader(ReplicaID, Term)
     /// A membership entry cannot be read.

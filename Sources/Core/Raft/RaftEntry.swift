@@ -80,9 +80,6 @@ package struct Fence: OptionSet, Hashable, Sendable {
     /// The hard state or the end of the log may be lost. The replica is *recovering*: it does not vote, campaign or
     /// acknowledge until it has a leader's recovery grant (see RaftReplica+Recovering.swift).
     package static let noVote = Fence(rawValue: 2)
-    /// The log ends before entries that this replica had acknowledged, for example because an older disk image was
-    /// restored. The replica takes no part any more. The node has to come back with a new incarnation.
-    package static let quarantined = Fence(rawValue: 4)
     /// No undamaged checkpoint reaches the log's start. The log itself is complete, so the replica votes and
     /// acknowledges. But it can apply nothing, so it does not campaign until `stateRestored` or `snapshotInstalled`.
     package static let noState = Fence(rawValue: 8)
@@ -94,7 +91,7 @@ extension Fence: CustomStringConvertible {
     /// The names of the conditions, for a log line.
     package var description: String {
         let names: [(condition: Fence, name: String)] = [
-            (.noCampaign, "noCampaign"), (.noVote, "noVote"), (.quarantined, "quarantined"), (.noState, "noState"),
+            (.noCampaign, "noCampaign"), (.noVote, "noVote"), (.noState, "noState"),
         ]
         return isEmpty ? "none" : names.filter { contains($0.condition) }.map(\.name).joined(separator: " ")
     }

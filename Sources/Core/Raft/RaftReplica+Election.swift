@@ -3,8 +3,8 @@ import SuanpanClearingModel
 // Elections follow Raft §5.2 and §5.4.1, with pre-votes (thesis §9.6). They do not disrupt a live leader (thesis
 // §4.2.3).
 //
-// When a process dies, its connections end. Its peers see this at slightly different times. The replica after the dead
-// leader in the list of voters requests pre-votes at once, and the others 15 to 30 ms later. A peer that has not seen
+// When a process dies, its connections end. Its peers see this at slightly different times. One of the remaining voters
+// requests pre-votes at once, the others 15 to 30 ms later, and those that are behind last. A peer that has not seen
 // the end yet refuses, and grants the pre-vote as soon as it sees it. A peer that grants a pre-vote campaigns later. A
 // peer that refuses because its own log is newer campaigns earlier.
 //
@@ -47,7 +47,7 @@ extension RaftReplica {
             && syncAge <= Limits.leaderSyncWarning
     }
 
-    private var mayVote: Bool { fence.isDisjoint(with: [.noVote, .quarantined]) }
+    private var mayVote: Bool { !fence.contains(.noVote) }
 
     /// Whether this replica leads, or has heard from the leader within the shortest election timeout.
     package var leaderIsLive: Bool {
@@ -286,9 +286,9 @@ extension RaftReplica {
             if mayCampaign {
                 quickRounds = Self.quickRoundCount
                 electionDeadline = now
-                if !isNext(after: node) {
+                if isBehind || !isNext(after: node) {
                     let delay = Limits.disconnectElectionDelayMaximum
-                    electionDeadline = now + delay + randomSpan(upTo: delay)
+                    electionDeadline = now + delay * (isBehind ? 4 : 1) + randomSpan(upTo: delay)
                 }
             }
             reconsiderPreVote(&effects)
@@ -297,10 +297,12 @@ extension RaftReplica {
         finish(&effects)
     }
 
-    /// Whether this replica comes after the node's replica in the list of voters, which is a ring.
+    /// Whether this replica is the first to succeed the node's replica. The voters form a ring, and each group goes
+    /// another distance along it, so that the groups of one node spread over the others.
     private func isNext(after node: NodeID) -> Bool {
         let voters = memberships.current.voters
-        guard let position = voters.firstIndex(where: { $0.node == node }) else { return false }
-        return voters[(position + 1) % voters.count] == me
+        guard let position = voters.firstIndex(where: { $0.node == node }), voters.count > 1 else { return false }
+        let distance = 1 + (Int(group.rawValue) + voters.count - 2) % (voters.count - 1)
+        return voters[(position + distance) % voters.count] == me
     }
 }

@@ -29,9 +29,7 @@ extension RaftReplica {
     }
 
     mutating func discardGuesses(_ range: Range<LogIndex>, _ effects: inout [RaftEffect]) {
-        var nonces = SeededRandom(seed: ~random.next())
-        nonce = RaftMessage.RecoveryNonce(rawValue: nonces.next())
-        fence.insert(.noVote)
+        beginRecovery()
         let first = max(range.lowerBound, commit.next)
         matched = min(matched, first.previous)
         RareEvent.voteFenced.happened()

@@ -112,7 +112,7 @@ extension RaftReplica {
     mutating func handleHeartbeat(_ from: ReplicaID, _ message: RaftMessage.Heartbeat, _ effects: inout [RaftEffect]) {
         guard heardLeader(from, &effects) else { return }
         leaderSequence = max(leaderSequence, message.sequence)
-        if message.quarantined { fence.insert(.quarantined) }
+        if message.quarantined, !fence.contains(.noVote) { beginRecovery() }
         // What this replica acknowledged in this term is durable and agrees with the leader's log, also after a
         // restart, unless the log is now shorter. A recovering replica may have lost a truncation: compare its log
         // again.
@@ -130,7 +130,7 @@ extension RaftReplica {
 
     /// Up to here the log agrees with the leader's, is durable and has no hole, so this replica may acknowledge it.
     private var acknowledgeable: LogIndex {
-        guard hardStateIsDurable, fence.isDisjoint(with: [.noVote, .quarantined]) else { return .zero }
+        guard hardStateIsDurable, !fence.contains(.noVote) else { return .zero }
         let index = min(matched, durability.index)
         return holeIndex.map { min(index, $0.previous) } ?? index
     }

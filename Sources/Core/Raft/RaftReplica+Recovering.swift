@@ -42,6 +42,13 @@ extension RaftReplica {
         finish(&effects)
     }
 
+    /// Begins a recovery that no earlier grant of this run can end.
+    mutating func beginRecovery() {
+        var nonces = SeededRandom(seed: ~random.next())
+        nonce = RaftMessage.RecoveryNonce(rawValue: nonces.next())
+        fence.insert(.noVote)
+    }
+
     /// The leader forgets the acknowledgements of a recovering follower, and finds out again where the logs agree.
     mutating func noteRecovery(_ nonce: RaftMessage.RecoveryNonce, _ position: Int) {
         let isNew = followers[position].recovery?.nonce != nonce

@@ -26,7 +26,7 @@ extension RaftReplica {
         _ from: ReplicaID, _ report: RaftMessage.FollowerReport, _ effects: inout [RaftEffect]
     ) -> Int? {
         guard role == .leader, let position = follower(from), report.sequence <= sequence else { return nil }
-        if followers[position].state == .quarantined { return nil }
+        if followers[position].state == .quarantined, report.nonce == nil { return nil }
         followers[position].lastHeard = now
         followers[position].isRecovering = report.nonce != nil
         if let nonce = report.nonce {

@@ -31,6 +31,8 @@ package struct RaftReplica: Sendable {
     package let me: ReplicaID
     /// The node that should lead whenever possible; see `wantsPreferredTransfer`.
     package var preferred: NodeID?
+    /// Set by the caller while this replica has much to apply. It then lets others campaign first.
+    package var isBehind = false
 
     // The Raft paper calls this "state on all servers".
     package internal(set) var role = RaftRole.follower
@@ -331,7 +333,9 @@ package struct RaftReplica: Sendable {
         announce(&effects)
     }
 
-    mutating func halt(_ reason: HaltReason, _ effects: inout [RaftEffect]) {
+    /// The replica takes no part any more, and its log stays as it is.
+    package mutating func halt(_ reason: HaltReason, _ effects: inout [RaftEffect]) {
+        guard halted == nil else { return }
         if role == .leader || leader != nil { becomeFollower(term: term, leader: nil, &effects) }
         halted = reason
         effects.append(.halted(reason))

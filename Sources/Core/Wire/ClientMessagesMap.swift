@@ -20,6 +20,7 @@ extension ClusterMap: WireStruct {
         for position in firstPlacements.indices { firstPlacements[position].shard = ShardID(UInt16(position)) }
         try coder.list(&incarnations, countAs: UInt16.self, "incarnations", atMost: Limits.maximumNodeIDs)
         try coder.ids(&leaving, countAs: UInt16.self, "leaving nodes", atMost: Limits.maximumNodes)
+        try coder.list(&forks, countAs: UInt16.self, "forks", atMost: Int(UInt16.max))
         guard epoch > .zero else { return }
         try coder.field(&recovery)
         try coder.list(&survivors, countAs: UInt16.self, "survivors", atMost: Limits.maximumNodes)
@@ -43,6 +44,18 @@ extension ClusterMap.Loss: WireStruct {
         try coder.field(&shard)
         try coder.field(&epoch)
         try coder.field(&kept)
+        try coder.field(&certain)
+        try coder.field(&certainAt)
+    }
+}
+
+extension ClusterMap.Fork: WireStruct {
+    public static let blank = Self(.directory, of: .blank, at: .zero)
+
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&shard)
+        try coder.field(&replica)
+        try coder.field(&index)
         try coder.field(&certain)
         try coder.field(&certainAt)
     }

@@ -17,6 +17,8 @@ public struct NodeRequest: Request, Hashable {
         case fault
         /// Ends the process at once, without a reply.
         case crash
+        /// Begins a pass of the scrubber at full speed. The reply is the number of that pass: see `NodeStatus.Scrub`.
+        case scrub
     }
 
     public var subject: Subject

@@ -7,11 +7,13 @@ public enum Operation: Hashable, Sendable {
     /// Confirms the date to a leader whose clock is days ahead of its log. If its clock shows this day, the leader
     /// follows the clock. Repeat the command until the reply is `done`.
     case confirmDate(shard: ShardID, today: BusinessDay)
+    /// Lets a shard that waits for the directory after a recovery pay by the rules that it has.
+    case payWithoutDirectory(shard: ShardID)
 
     /// The group that the operation changes.
     public var shard: ShardID {
         switch self {
-        case .transferLeadership(let shard, _), .confirmDate(let shard, _): shard
+        case .transferLeadership(let shard, _), .confirmDate(let shard, _), .payWithoutDirectory(let shard): shard
         }
     }
 }
@@ -77,6 +79,9 @@ extension Operation: WireValue {
             writer.u8(8)
             writer.id(shard)
             writer.id(today)
+        case .payWithoutDirectory(let shard):
+            writer.u8(9)
+            writer.id(shard)
         }
     }
 
@@ -87,6 +92,7 @@ extension Operation: WireValue {
             let (shard, node): (ShardID, NodeID) = (try reader.id(), try reader.id())
             self = .transferLeadership(shard: shard, to: node == .zero ? nil : node)
         case 8: self = .confirmDate(shard: try reader.id(), today: try reader.id())
+        case 9: self = .payWithoutDirectory(shard: try reader.id())
         default: throw .invalid(field: "operation", value: UInt64(tag))
         }
     }

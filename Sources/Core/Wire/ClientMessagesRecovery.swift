@@ -98,6 +98,8 @@ public struct RecoveryReply: ClientMessage, Hashable {
     public var map: ClusterMap?
     /// Those that are awake, in ascending order of shards.
     public var replicas: [Replica]
+    /// Those that the node knows of. The map may not have them yet.
+    public var forks: [ClusterMap.Fork] = []
 
     public init(_ replica: ReplicaID, map: ClusterMap? = nil, replicas: [Replica] = []) {
         (self.replica, self.map, self.replicas) = (replica, map, replicas)
@@ -114,5 +116,6 @@ public struct RecoveryReply: ClientMessage, Hashable {
         try coder.list(&maps, countAs: UInt8.self, "maps", atMost: 1)
         map = maps.first
         try coder.list(&replicas, countAs: UInt16.self, "replicas", atMost: Limits.maximumShards + 1)
+        try coder.list(&forks, countAs: UInt16.self, "forks", atMost: Int(UInt16.max))
     }
 }

@@ -9,33 +9,34 @@ struct RecordsFrameHead: BitwiseCopyable {
     var reserved: UInt16 = 0
     var request: UInt64
     var shard: UInt16
-    var flags: UInt16 = 0
+    /// See `Decisions.responseDelay`. It is 0 in a request.
+    var delay: UInt16
     var count: UInt32
 
     /// Appends a whole frame.
     @inline(__always)
     static func encode(
         _ type: FrameType, request: UInt64, shard: ShardID, _ records: UnsafeRawBufferPointer, recordSize: Int,
-        into writer: inout WireWriter
+        delay: UInt16 = 0, into writer: inout WireWriter
     ) {
         let (count, rest) = records.count.quotientAndRemainder(dividingBy: recordSize)
         precondition(rest == 0, "a part of a record")
         precondition(count >= 1 && count <= Limits.maximumRecords, "a request carries 1 to 8,192 records")
         let head = RecordsFrameHead(
             length: UInt32(MemoryLayout<RecordsFrameHead>.size + records.count), type: type.rawValue,
-            request: request, shard: shard.rawValue, count: UInt32(count))
+            request: request, shard: shard.rawValue, delay: delay, count: UInt32(count))
         withUnsafeBytes(of: head) { writer.raw($0) }
         writer.raw(records)
     }
 
     /// Reads the 8 bytes after the frame header, and returns the records without copying them.
     static func decode(
-        _ body: UnsafeRawBufferPointer, recordSize: Int
+        _ body: UnsafeRawBufferPointer, recordSize: Int, isReply: Bool = false
     ) throws(WireError) -> (shard: ShardID, count: Int, records: UnsafeRawBufferPointer) {
         var reader = WireReader(body)
         let shard: ShardID = try reader.id()
         let flags = try reader.u16()
-        guard flags == 0 else { throw .invalid(field: "request flags", value: UInt64(flags)) }
+        guard flags == 0 || isReply else { throw .invalid(field: "request flags", value: UInt64(flags)) }
         let count = try reader.count("record count", atMost: Limits.maximumRecords)
         guard count >= 1 else { throw .invalid(field: "record count", value: 0) }
         let records = try reader.raw(count * recordSize)
@@ -90,11 +91,15 @@ public struct Decisions {
     public let count: Int
     /// `count` × 32 bytes. They are valid as long as the bytes of the frame.
     public let bytes: UnsafeRawBufferPointer
+    /// In milliseconds: how long the shard's fastest authorisations have lately taken, from the request to the bank's
+    /// response. It grows when feeds and responses queue up. 0 = not known.
+    public let responseDelay: UInt16
 
     /// Reads the body of a `submitReply` or `queryReply`.
     public static func decode(_ body: UnsafeRawBufferPointer) throws(WireError) -> Decisions {
-        let (shard, count, bytes) = try RecordsFrameHead.decode(body, recordSize: Decision.size)
-        return Decisions(shard: shard, count: count, bytes: bytes)
+        let (shard, count, bytes) = try RecordsFrameHead.decode(body, recordSize: Decision.size, isReply: true)
+        let delay = body.loadUnaligned(fromByteOffset: 2, as: UInt16.self)
+        return Decisions(shard: shard, count: count, bytes: bytes, responseDelay: delay)
     }
 
     /// A copy of one decision. Its `outcome` or `status` is `nil` if the code comes from a later version.
@@ -107,11 +112,11 @@ public struct Decisions {
     /// Appends a `submitReply` or `queryReply`. A query's status for an id is `decided`, `notFound` or `expired`.
     public static func encode(
         _ type: FrameType, request: UInt64, shard: ShardID, _ decisions: UnsafeBufferPointer<Decision>,
-        into writer: inout WireWriter
+        responseDelay: UInt16 = 0, into writer: inout WireWriter
     ) {
         RecordsFrameHead.encode(
             type, request: request, shard: shard, UnsafeRawBufferPointer(decisions), recordSize: Decision.size,
-            into: &writer)
+            delay: responseDelay, into: &writer)
     }
 }
 

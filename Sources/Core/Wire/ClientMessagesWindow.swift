@@ -236,6 +236,8 @@ public struct ReportReply: ClientMessage, Hashable {
     /// The hash of the whole report, also if this is only a page of it.
     public var hash: UInt64
     public var rows: [SettlementRow]
+    /// True while any shard has two histories. Acknowledged payments may be missing, so do not settle.
+    public var hasFork = false
 
     public init(
         _ result: Result, shard: ShardID, windows: WindowState, closed: WindowID, waitsFor: [ShardID] = [],
@@ -265,5 +267,6 @@ public struct ReportReply: ClientMessage, Hashable {
         try coder.ids(&waitsFor, "missing shards", atMost: Limits.maximumShards)
         try coder.field(&hash)
         try coder.list(&rows, "settlement rows", atMost: Self.maximumRows)
+        try coder.field(&hasFork, "notice of a fork")
     }
 }

@@ -45,6 +45,8 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case backupReply = 50
     case restore = 51
     case restoreReply = 52
+    /// The node tells its clients that another node has fallen silent. The body is the id of that node.
+    case suspicion = 53
     // Between nodes
     case raft = 64
     case creditBatch = 65
@@ -74,7 +76,7 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
 /// request id (64). A reply has the request id of its request.
 public struct FrameHeader: Hashable, Sendable {
     public static let size = 16
-    public static let version: UInt8 = 6
+    public static let version: UInt8 = 7
 
     public var length: Int
     public var type: FrameType

@@ -105,8 +105,8 @@ public struct NodeStatus: Codable, Hashable, Sendable {
 
     /// Why a replica is not voting, and what to do about it. A command in `advice` ends at a semicolon, or at the end.
     public struct NotVoting: Codable, Hashable, Sendable {
-        /// The reason of a replica whose books may be wrong.
-        public static let contradiction = "its log contradicts what was committed"
+        /// How the reason begins if the books of the replica may be wrong.
+        public static let contradiction = "it contradicts"
 
         public var why: String
         public var advice: String
@@ -173,6 +173,20 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         }
     }
 
+    /// How far the node is with reading all its files, to find damage.
+    public struct Scrub: Codable, Hashable, Sendable {
+        /// The numbers of the last pass that has begun, and of the last whole one. They count from the node's start.
+        public var begun = 0
+        public var finished = 0
+        /// The sizes of the files that the newest pass has read, and of all its files.
+        public var doneBytes = 0
+        public var totalBytes = 0
+        /// The damaged entries and files that the scrubber has found since the node's start.
+        public var damaged = 0
+
+        public init() {}
+    }
+
     /// What became of the node's certificate files, which it reads again at SIGHUP.
     public struct Certificates: Codable, Hashable, Sendable {
         /// How often the node has read them again since it started, with or without success.
@@ -205,6 +219,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     /// The node process adds this and the certificates. An engine alone has `nil`.
     public var speed: Speed?
     public var certificates: Certificates?
+    public var scrub: Scrub?
     /// The effects of injected faults; `nil` if the node takes none.
     public var faults: NodeFaultReport?
     public var shards: [Shard]

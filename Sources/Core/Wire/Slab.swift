@@ -88,6 +88,15 @@ public struct SlabBuilder: ~Copyable, ByteSink {
         append(bytes.count) { $0.copyMemory(from: source, byteCount: bytes.count) }
     }
 
+    /// Lets `body` write into the remaining room. It returns how many bytes it has written.
+    public mutating func fill(_ body: (UnsafeMutableRawBufferPointer) -> Int) {
+        let room = room
+        var written = 0
+        append(room) { written = body(UnsafeMutableRawBufferPointer(start: $0, count: room)) }
+        precondition(written >= 0 && written <= room, "slab overflow")
+        filled -= room - written
+    }
+
     @inlinable
     public mutating func integer<T: FixedWidthInteger & BitwiseCopyable>(_ value: T) {
         append(MemoryLayout<T>.size) { $0.storeBytes(of: value.littleEndian, as: T.self) }

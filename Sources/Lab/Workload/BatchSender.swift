@@ -45,7 +45,7 @@ package final class BatchSender: ClientDriverOwner {
         let (sender, finished) = try await loop.submit { () -> (NIOLoopBound<BatchSender>, EventLoopFuture<Counts>) in
             var configuration = ClientConfiguration()
             configuration.maximumPending = batchesInFlight * topology.shardCount + 1
-            configuration.retriesLogged = false
+            (configuration.retriesLogged, configuration.sheds) = (false, false)
             (configuration.silence, configuration.giveUpSilent) = (timeout, timeout)
             (configuration.resendAlways, configuration.reconnectMaximum) = (timeout, .milliseconds(10))
             let sender = BatchSender(numbers, batch: batch, record: record)

@@ -133,7 +133,8 @@ final class KeptJournal {
 /// A payment that a subscriber was notified of also has the field `roles`: what its participants are in the payment.
 /// All but the first subscriber add their number, as `subscriber`.
 struct JournalFormat {
-    private var ids = IDWriter()
+    /// The business day of the last id, and its part of an id.
+    private var day: (value: BusinessDay?, text: [UInt8]) = (nil, [])
     private let outcomes = (0...UInt8.max).map { Array((Outcome(rawValue: $0)?.name ?? "other").utf8) }
     private let refusals = (0...UInt8.max).map { Array((RefusalCode(rawValue: $0)?.name ?? "other").utf8) }
     private let unknown = Array("unknown".utf8)
@@ -143,9 +144,7 @@ struct JournalFormat {
         _ id: TransactionID, _ result: RecordResult, shard: ShardID, roles: FeedFilter? = nil, subscriber: Int = 0,
         to bytes: inout [UInt8]
     ) {
-        bytes.append(contentsOf: "{\"id\":\"".utf8)
-        ids.append(id, to: &bytes)
-        bytes.append(contentsOf: "\",\"outcome\":\"".utf8)
+        if id.day != day.value { day = (id.day, Array("-\(id.day.compactText)".utf8)) }
         let (name, decision): ([UInt8], Decision?) =
             switch result {
             case .decided(let decision): (outcomes[Int(decision.outcomeCode)], decision)
@@ -153,25 +152,56 @@ struct JournalFormat {
             case .refused(let code): (refusals[Int(code.rawValue)], nil)
             case .unknown, .expired: (unknown, nil)
             }
-        bytes.append(contentsOf: name)
-        bytes.append(contentsOf: "\",\"shard\":".utf8)
-        bytes.append(number: UInt64((decision?.shard ?? shard).rawValue))
-        bytes.append(contentsOf: ",\"index\":".utf8)
-        bytes.append(number: decision?.index ?? 0)
-        bytes.append(contentsOf: ",\"slot\":".utf8)
-        bytes.append(number: UInt64(decision?.slot ?? 0))
-        bytes.append(contentsOf: ",\"window\":".utf8)
-        bytes.append(number: UInt64(decision?.window.rawValue ?? 0))
-        bytes.append(contentsOf: ",\"ledgerTime\":".utf8)
-        bytes.append(number: decision?.ledgerTime.rawValue ?? 0)
-        if let roles {
-            bytes.append(contentsOf: ",\"roles\":".utf8)
-            bytes.append(number: UInt64(roles.rawValue))
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 512) { memory in
+            var line = Line(memory: memory)
+            line.add("{\"id\":\"", id.debtor.rawValue)
+            line.add("-", id.instructing.rawValue)
+            day.text.withUnsafeBufferPointer { line.add($0) }
+            line.add("-", id.sequence)
+            line.add("\",\"outcome\":\"")
+            name.withUnsafeBufferPointer { line.add($0) }
+            line.add("\",\"shard\":", (decision?.shard ?? shard).rawValue)
+            line.add(",\"index\":", decision?.index ?? 0)
+            line.add(",\"slot\":", decision?.slot ?? 0)
+            line.add(",\"window\":", decision?.window.rawValue ?? 0)
+            line.add(",\"ledgerTime\":", decision?.ledgerTime.rawValue ?? 0)
+            if let roles { line.add(",\"roles\":", roles.rawValue) }
+            if subscriber > 0 { line.add(",\"subscriber\":", subscriber) }
+            line.add("}\n")
+            bytes.append(contentsOf: UnsafeBufferPointer(rebasing: memory[..<line.count]))
         }
-        if subscriber > 0 {
-            bytes.append(contentsOf: ",\"subscriber\":".utf8)
-            bytes.append(number: UInt64(subscriber))
+    }
+
+    /// A line on the stack. Appending each piece to an array took 5% of the CPU time of a whole chaos run.
+    private struct Line {
+        let memory: UnsafeMutableBufferPointer<UInt8>
+        var count = 0
+
+        @inline(__always)
+        mutating func add(_ text: UnsafeBufferPointer<UInt8>) {
+            precondition(count + text.count + 20 <= memory.count, "a text and a number must fit the line")
+            (memory.baseAddress! + count).update(from: text.baseAddress!, count: text.count)
+            count += text.count
         }
-        bytes.append(contentsOf: "}\n".utf8)
+
+        @inline(__always)
+        mutating func add(_ text: StaticString) {
+            add(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
+        }
+
+        @inline(__always)
+        mutating func add(_ text: StaticString, _ number: some BinaryInteger) {
+            add(text)
+            var (rest, first) = (UInt64(number), count)
+            repeat {
+                memory[count] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
+                (rest, count) = (rest / 10, count + 1)
+            } while rest > 0
+            var last = count - 1
+            while first < last {
+                memory.swapAt(first, last)
+                (first, last) = (first + 1, last - 1)
+            }
+        }
     }
 }

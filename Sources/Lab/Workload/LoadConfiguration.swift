@@ -29,6 +29,9 @@ package struct LoadConfiguration: Sendable {
     package var requestsPerShard: Int?
     /// How long the load waits for the outcome of a payment. After that the outcome is unknown.
     package var timeoutSeconds = 10.0
+    /// Whether the rate is meant to be too high. It may then be too high for the generator too. So payments that it
+    /// could make only 200 ms late count as `notSent`, instead of delaying all later ones.
+    package var isOverload = false
     /// The most payments without an outcome in a step without a rate. Payments that wait for their bank count too, but
     /// not those in requests that are not full yet.
     /// With `nil`, the number follows from `requestsPerShard`; without that limit it is 32,768.
@@ -98,6 +101,7 @@ package struct LoadConfiguration: Sendable {
         client.connections = connections
         if let requestsPerConnection { client.maximumInflightRequests = requestsPerConnection }
         if let requestsPerShard { client.maximumInflightOfShard = requestsPerShard }
+        client.sheds = plan.steps.allSatisfy { $0.rate != nil }
         client.seed = seed
         return client
     }

@@ -43,8 +43,6 @@ final class LoadEngine: ClientDriverOwner {
     var outstanding = 0
     /// Notes about failed payments count too.
     var queriesInFlight = 0
-    /// True if more payments are due than one loop iteration may make.
-    var isBehind = false
     var nextReport = MonotonicTime(0)
     private var nextStopCheck = MonotonicTime(0)
     /// How often the load has stopped something, see `LoadConfiguration.stops`.
@@ -58,7 +56,7 @@ final class LoadEngine: ClientDriverOwner {
     private let warmUp: UInt64
     private(set) var isWarm = false
     private let paymentsInFlight: Int
-    /// The most payments that one loop iteration makes. After that the load reads replies first.
+    /// The most payments that one loop iteration makes without a rate. After that the load reads replies first.
     private static let paymentsPerIteration = 4_096
 
     init(
@@ -147,8 +145,9 @@ final class LoadEngine: ClientDriverOwner {
             if !isWarm, (now - start).nanoseconds >= warmUp || configuration.endsWarmUp() { measure(now) }
             if now >= nextReport { report(now) }
             // With a rate, payments leave once a millisecond, so that many of them share one write. Without a rate, new
-            // payments leave as soon as replies arrive.
-            if isTick || isBehind || schedule.isUnlimited { produce(now) }
+            // payments leave as soon as replies arrive. A load that is behind waits for its tick too: otherwise NIO
+            // would never come to read the replies.
+            if isTick || schedule.isUnlimited { produce(now) }
             guard isTick else { return }
             resumePurchases(now)
             payFromAbroad(now)
@@ -204,14 +203,18 @@ final class LoadEngine: ClientDriverOwner {
         configuration.phase(.measuring)
     }
 
-    /// Makes the payments that are due, but at most `paymentsPerIteration`.
+    /// Makes the payments that are due, up to a limit.
     private func produce(_ now: MonotonicTime) {
-        isBehind = false
         let elapsed = (now - start).nanoseconds
         var made = 0
-        while made < Self.paymentsPerIteration {
+        // On a busy machine, iterations are rare. A load with a rate must keep to its schedule all the same.
+        let most = Self.paymentsPerIteration * (schedule.isUnlimited ? 1 : 4)
+        while made < most {
             let intended: UInt64
             switch schedule.due(at: elapsed) {
+            case .at(let time) where configuration.isOverload && elapsed - time > 200_000_000:
+                skip(time, elapsed)
+                continue
             case .at(let time): intended = time
             case .unlimited where outstanding < paymentsInFlight && hasRoom: intended = elapsed
             case .unlimited, .none:
@@ -228,8 +231,14 @@ final class LoadEngine: ClientDriverOwner {
             made += 1
         }
         sendLanes(now, all: false)
-        isBehind = true
-        driver.scheduleIteration()
+    }
+
+    /// Counts a payment without making it. The shards take turns.
+    private func skip(_ intended: UInt64, _ elapsed: UInt64) {
+        schedule.taken()
+        statistics.counts.offered += 1
+        let shard = 1 + Int(statistics.counts.offered) % configuration.topology.shardCount
+        count(generator.instruction, isSent: false, to: shard, intended, elapsed)
     }
 
     /// The client limits only the requests without a reply. A payment that waits for its bank has had its reply.

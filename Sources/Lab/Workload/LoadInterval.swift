@@ -34,6 +34,7 @@ package struct LoadInterval: Codable, Hashable, Sendable {
     package init() {}
 
     package var served: UInt64 { accepted + rejected - blamed }
+    package var servedPerSecond: Double { Double(served) / max(seconds, 1e-3) }
     package var unserved: UInt64 { blamed + refused + unknown + notSent }
 
     /// Joins intervals that follow one another into one. Its p50 is the median of their p50 values, and its p99 is the

@@ -116,7 +116,7 @@ package struct Recoverer: Sendable {
             else { continue }
             progress(
                 "node \(source.node) lacks older payments of \([source.shard].named), so their ids stay unavailable. "
-                    + "To go on from a backup instead, empty its disk")
+                    + "To go on from a backup instead, move its data away")
         }
         let oldest = plan.sources.map(\.end.ledgerTime).filter { $0 > .zero }.min()
         guard let oldest, oldest.rawValue + Limits.longestOutage < Clocks.wall().rawValue else { return }

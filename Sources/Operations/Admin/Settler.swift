@@ -52,6 +52,11 @@ package struct Settler: Sendable {
                     guard follows else { return open }
                     (deadline, hasComparedBooks, lastNote) = (.now + timeout, true, "")
                     try await Task.sleep(for: .milliseconds(100))
+                case .waiting(let window, .fork):
+                    let error = await failure(of: window, .fork, reader)
+                    guard follows else { throw error }
+                    noteOnce("\(error)")
+                    try await Task.sleep(for: .seconds(1))
                 case .waiting(let window, let obstacle):
                     var pause = 50
                     if obstacle == .centralBank {
@@ -130,6 +135,10 @@ package struct Settler: Sendable {
             return LaunchError.failed(
                 "the central bank has not replied for window \(window). It may have booked it: "
                     + "'suanpan settle\(workspace.flag)' retries, and nothing is booked twice")
+        case .fork:
+            return LaunchError.failed(
+                "window \(window) is not settled: the log of a shard has forked, and acknowledged payments may be "
+                    + "missing. See 'suanpan cluster status\(workspace.flag)'")
         case .lagging(let shard):
             return LaunchError.unavailable("shard \(shard) lags behind the directory", in: workspace)
         case .transfer(let participant, let result):

@@ -64,6 +64,7 @@ extension ClearingNode {
             queued: engine.queuedRecords,
             links: engine.roundTrips.map { .init(peer: $0.node.rawValue, roundTripMs: $0.span.milliseconds) })
         status.certificates = ports.certificateReloads
+        status.scrub = engine.scrubber.progress
         status.faults = faultStatus
         return status
     }

@@ -22,6 +22,7 @@ extension ClearingNode {
         case .status: return JSON.text(status())
         case .metrics: return metrics().text
         case .events: return JSON.text(log.recent.page(after: try request.decoded()))
+        case .scrub: return "\(engine.scrubber.hurry())"
         case .fault:
             try requireFaults()
             try take(request.decoded())

@@ -10,7 +10,6 @@ struct DiskPerformer: ~Copyable {
     private let lane: DiskOperation.Lane
     private let gate: DiskGate?
     private var files: OpenFiles
-    private var buffer: [UInt8] = []
     private var blocks = BlockBuffer()
     /// The first failed write or sync of the log. After it nobody knows what is on the disk, so everything else fails.
     private var broken: DiskError?
@@ -153,14 +152,15 @@ struct DiskPerformer: ~Copyable {
 
     private mutating func read(_ name: FileName, _ offset: UInt64, _ count: Int) throws(DiskError) -> Slab {
         let file = try files.descriptor(name)
-        if buffer.count < count { buffer = [UInt8](repeating: 0, count: count) }
-        var got = 0
-        let code = buffer.withUnsafeMutableBytes { suanpan_read_all(file, $0.baseAddress, count, offset, &got) }
+        var slab = SlabBuilder(capacity: count)
+        var code: Int32 = 0
+        slab.fill { room in
+            var got = 0
+            code = suanpan_read_all(file, room.baseAddress, count, offset, &got)
+            return got
+        }
         try check(code, "read at \(offset) of", name)
-        let slab = buffer.withUnsafeBytes { Slab(copying: UnsafeRawBufferPointer(rebasing: $0[..<got])) }
-        // Do not keep the memory of one large read for ever.
-        if buffer.count > 4 << 20 { buffer = [] }
-        return slab
+        return slab.seal()
     }
 
     private func list() throws(DiskError) -> [FileEntry] {

@@ -127,6 +127,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/city-partitioned.yaml"
     NEXT("scenarios/city-power-loss-at-peak.yaml")
 #embed "../../../cluster/scenarios/city-power-loss-at-peak.yaml"
+    NEXT("scenarios/city-returns-at-peak.yaml")
+#embed "../../../cluster/scenarios/city-returns-at-peak.yaml"
     NEXT("scenarios/clients-partitioned.yaml")
 #embed "../../../cluster/scenarios/clients-partitioned.yaml"
     NEXT("scenarios/clock-ahead.yaml")
@@ -135,10 +137,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/decommission-while-a-node-dies.yaml"
     NEXT("scenarios/demo/1-trial.yaml")
 #embed "../../../cluster/scenarios/demo/1-trial.yaml"
-    NEXT("scenarios/demo/2-evening.yaml")
-#embed "../../../cluster/scenarios/demo/2-evening.yaml"
-    NEXT("scenarios/demo/3-midnight.yaml")
-#embed "../../../cluster/scenarios/demo/3-midnight.yaml"
+    NEXT("scenarios/demo/2-midnight.yaml")
+#embed "../../../cluster/scenarios/demo/2-midnight.yaml"
     NEXT("scenarios/disk-faults.yaml")
 #embed "../../../cluster/scenarios/disk-faults.yaml"
     NEXT("scenarios/disk-full.yaml")
@@ -153,12 +153,16 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/gateways-killed.yaml"
     NEXT("scenarios/growth-at-peak.yaml")
 #embed "../../../cluster/scenarios/growth-at-peak.yaml"
+    NEXT("scenarios/kills-at-peak.yaml")
+#embed "../../../cluster/scenarios/kills-at-peak.yaml"
     NEXT("scenarios/leader-faults.yaml")
 #embed "../../../cluster/scenarios/leader-faults.yaml"
     NEXT("scenarios/leader-killed-under-load.yaml")
 #embed "../../../cluster/scenarios/leader-killed-under-load.yaml"
     NEXT("scenarios/leader-paused.yaml")
 #embed "../../../cluster/scenarios/leader-paused.yaml"
+    NEXT("scenarios/long-disk-stall.yaml")
+#embed "../../../cluster/scenarios/long-disk-stall.yaml"
     NEXT("scenarios/machine-power-loss.yaml")
 #embed "../../../cluster/scenarios/machine-power-loss.yaml"
     NEXT("scenarios/network-faults.yaml")
@@ -167,6 +171,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/one-slow-node.yaml"
     NEXT("scenarios/overlapping-faults.yaml")
 #embed "../../../cluster/scenarios/overlapping-faults.yaml"
+    NEXT("scenarios/overload.yaml")
+#embed "../../../cluster/scenarios/overload.yaml"
     NEXT("scenarios/partial-partition.yaml")
 #embed "../../../cluster/scenarios/partial-partition.yaml"
     NEXT("scenarios/ring-partition.yaml")

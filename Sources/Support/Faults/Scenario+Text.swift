@@ -22,7 +22,10 @@ extension Scenario {
             return Node.Field(kind.rawValue, times)
         }
         let expected: [Node.Field] =
-            [.init("availability", leastAvailability.map { "\($0)%" }), .init("p99", longestP99?.timeText)] + ofKinds
+            [
+                .init("availability", leastAvailability.map { "\($0)%" }), .init("p99", longestP99?.timeText),
+                .init("collapse", forbidsCollapse ? "never" : nil),
+            ] + ofKinds
         // A run may have left out some steps. The others keep their numbers.
         let faults = (0..<(steps.last?.number ?? 0)).map { position in
             steps.first { $0.number == position + 1 }?.node ?? Node(StepReader.leftOut)
@@ -51,7 +54,8 @@ extension Scenario.Load {
             self[keyPath: key] == Self()[keyPath: key] ? nil : self[keyPath: key]
         }
         return Node(line: [
-            .init("rate", rateText), .init("overload", changed(\.isOverload)), .init("from", from), .init("mix", mix),
+            .init("rate", rateText), .init("overload", changed(\.isOverload)), .init("capacity", capacity),
+            .init("from", from), .init("mix", mix),
             .init("warmUp", changed(\.warmUp)?.timeText), .init("steady", steady.timeText),
             .init("for", seconds?.timeText), .init("payments", payments), .init("credits", changed(\.credits)),
             .init("authorise", changed(\.authorise)), .init("batch", changed(\.batch)),

@@ -28,6 +28,8 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var percent: Int?
         /// Whether the rate is meant to be more than the cluster carries. Then only `expect` judges the service.
         package var isOverload = false
+        /// The TPS that the cluster serves without a fault. It is measured if the rate is a percentage.
+        package var capacity: Int?
         /// Another rate for the warm-up and the baseline, so that the load takes a step.
         package var from: Int?
         /// `transfers` (no authorisation) or `clearing` (most payments need it).
@@ -140,6 +142,8 @@ package struct Scenario: Codable, Hashable, Sendable {
     /// The least availability of the whole run, in percent, and its longest p99. `nil` = the usual limit.
     package var leastAvailability: Double?
     package var longestP99: Double?
+    /// True if the run may shed load, but must not collapse (docs/operating/verdicts.md).
+    package var forbidsCollapse = false
     /// True if faults may take away the quorum of some shard for good. Then the shard may stop, but never be wrong.
     package var mayStop = false
     /// The seed from which the faults were drawn. Such a fault may leave no evidence.

@@ -118,7 +118,8 @@ package enum ScenarioFile {
     private static func load(_ value: YAMLValue, _ defaults: Scenario.Load) throws(ConfigurationError) -> Scenario.Load
     {
         let keys = [
-            "rate", "overload", "from", "mix", "credits", "authorise", "warmUp", "steady", "for", "payments", "batch",
+            "rate", "overload", "capacity", "from", "mix", "credits", "authorise", "warmUp", "steady", "for",
+            "payments", "batch",
             "connections", "inFlight", "perConnection", "perShard", "seed", "stored",
         ]
         let block = try value.block("'load'", keys: keys)
@@ -136,6 +137,7 @@ package enum ScenarioFile {
             load.rate = isMaximum ? nil : try count("rate", upTo: 100_000_000) ?? load.rate
         }
         load.isOverload = try block["overload"]?.flag("overload") ?? false
+        load.capacity = try count("capacity", upTo: 100_000_000)
         load.from = try count("from", upTo: 100_000_000)
         load.mix = try block["mix"]?.choice("mix", of: ["transfers", "clearing"]) ?? load.mix
         load.credits = try block["credits"]?.choice("credits", of: ["mix", "inside", "across"]) ?? load.credits
@@ -173,7 +175,8 @@ package enum ScenarioFile {
     }
 
     private static func readExpectations(_ value: YAMLValue, into scenario: inout Scenario) throws(ConfigurationError) {
-        let block = try value.block("'expect'", keys: ["availability", "p99"] + Fault.Kind.allCases.map(\.rawValue))
+        let block = try value.block(
+            "'expect'", keys: ["availability", "p99", "collapse"] + Fault.Kind.allCases.map(\.rawValue))
         if let value = block["availability"] {
             let text = try value.text("availability")
             guard text.hasSuffix("%"), let percent = Double(text.dropLast()), (0...100).contains(percent) else {
@@ -182,6 +185,7 @@ package enum ScenarioFile {
             scenario.leastAvailability = percent
         }
         scenario.longestP99 = try block["p99"]?.seconds("p99")
+        scenario.forbidsCollapse = try block["collapse"]?.choice("collapse", of: ["never"]) != nil
         for kind in Fault.Kind.allCases {
             guard let value = block[kind.rawValue] else { continue }
             let fields = try value.block("'\(kind.rawValue)'", keys: ["outage", "recovery"])

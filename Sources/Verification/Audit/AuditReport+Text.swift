@@ -52,7 +52,7 @@ extension AuditReport {
             text += "\n\(title): \(count)\n" + texts.map { "  \($0)\n" }.joined()
             if count > texts.count { text += "  … and \(count - texts.count) more\n" }
         }
-        return text + "\nverdict: \(verdict.rawValue)\n"
+        return text + branches.map(\.text).joined() + "\nverdict: \(verdict.rawValue)\n"
     }
 
     /// One row for each window and currency. All settled windows are one row, because there may be thousands of them.
@@ -87,5 +87,19 @@ extension AuditReport {
             let sums = [row.before, Int128(row.deposited), Int128(row.withdrawn), Int128(row.collected), row.held]
             return [Money.letters(row.currency)] + sums.map { Money($0, currency: row.currency).number }
         }
+    }
+}
+
+extension AuditReport.Branch {
+    fileprivate var text: String {
+        let rows = payments.prefix(10).map { payment -> [String] in
+            let amount = Money(payment.amount, currency: payment.currency)
+            return ["\(payment.entry)", payment.id, "\(amount)", payment.isApproval ? "approval" : ""]
+        }
+        let holders = (nodes.count == 1 ? "node " : "nodes ") + nodes.map(\.description).joined(separator: ", ")
+        let title = "\nshard \(shard), payments and approvals on \(holders) since entry \(since): \(count)\n"
+        guard count > 0 else { return title }
+        return title + Table(["entry", "id", "amount", ""], rows: rows, right: [0, 2]).text
+            + (count > rows.count ? "… and \(count - rows.count) more: see --json\n" : "")
     }
 }

@@ -105,6 +105,32 @@ package struct AuditReport: Codable, Hashable, Sendable {
         }
     }
 
+    /// One side of a shard whose log has forked.
+    package struct Branch: Codable, Hashable, Sendable {
+        /// A payment or its bank's approval, as it was logged. The ledger may have rejected it.
+        package struct Payment: Codable, Hashable, Sendable {
+            package var id: String
+            package var entry: LogIndex
+            package var isApproval: Bool
+            package var creditor: UInt64
+            /// In minor units.
+            package var amount: UInt64
+            package var currency: UInt16
+        }
+
+        /// The side that goes on may have millions of payments, so it lists only its first ones. The others list all.
+        static let mostKept = 100_000
+
+        package var shard: ShardID
+        package var nodes: [NodeID]
+        /// The first entry that differs.
+        package var since: LogIndex
+        /// Whether this is the side that goes on: that of a quorum, or else the newest one.
+        package var isKept: Bool
+        package var payments: [Payment] = []
+        package var count = 0
+    }
+
     package var verdict = AuditVerdict.valid
     /// Number of accepted payments in the committed logs.
     package var payments: UInt64 = 0
@@ -153,6 +179,7 @@ package struct AuditReport: Codable, Hashable, Sendable {
     package var noteCount = 0
 
     package var shards: [Shard] = []
+    package var branches: [Branch] = []
     /// The last epoch that a clearing shard has begun. 0 = the cluster was never recovered from a loss.
     package var epoch = Epoch.zero
     /// The open window and the last settled one, as the directory has decided.
@@ -181,6 +208,6 @@ package struct AuditReport: Codable, Hashable, Sendable {
         case unknownAccepted, unknownRejected, unknownNeverDecided, notifications, wrongNotifications
         case missingNotifications, problems, problemCount, unchecked, uncheckedCount, overRefunds, overRefundCount
         case notes, noteCount, shards, openWindow, settledWindow, closedWindow, balances, cash, nodesRead
-        case checkpointsCompared, runsChecked, takenAsGiven, leftOut, epoch, replicasCompared
+        case checkpointsCompared, runsChecked, takenAsGiven, leftOut, epoch, replicasCompared, branches
     }
 }

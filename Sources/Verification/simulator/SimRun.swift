@@ -37,6 +37,8 @@ struct SimRun {
         var steps: UInt64 = 0
         var cpuNanoseconds: UInt64 = 0
         var isUnknown = false
+        /// See `SimulationResult.undecided`.
+        var undecided: String?
         var violation: Finding?
         var coverage = SweepCoverage()
         /// Numbers of a scenario's faults that had no effect, or never began.
@@ -75,7 +77,7 @@ struct SimRun {
         return Outcome(
             seed: parameters.seed, hash: String(result.hash, radix: 16), simulated: result.simulated,
             steps: result.steps, cpuNanoseconds: suanpan_process_cpu_nanoseconds() - begun,
-            isUnknown: result.verdict == .unknown,
+            isUnknown: result.verdict == .unknown, undecided: result.undecided,
             violation: result.violation.map {
                 .init(invariant: "\($0.invariant)", details: "\($0.details) [\($0.rule)]", events: result.latest)
             }, coverage: SweepCoverage(result), idle: result.idle)

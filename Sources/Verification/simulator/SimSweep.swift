@@ -28,8 +28,12 @@ struct SimSweep {
             cpu += outcome.cpuNanoseconds
             if outcome.violation != nil {
                 failed.append(outcome)
-            } else if outcome.isUnknown {
-                if isBeyondBudget { unknownBeyond.append(outcome.seed) } else { unknown.append(outcome.seed) }
+            } else if outcome.isUnknown || outcome.undecided != nil {
+                if isBeyondBudget || !outcome.isUnknown {
+                    unknownBeyond.append(outcome.seed)
+                } else {
+                    unknown.append(outcome.seed)
+                }
             }
             coverage.add(outcome.coverage)
         }
@@ -116,6 +120,7 @@ struct SimSweep {
             let again = worlds.repeating(seed: outcome.seed)
             Terminal.out("VIOLATION seed \(outcome.seed): \(outcome.violation!.invariant)   \(again)")
         }
+        Terminal.out("undecided worlds     \(sum.unknown.count + sum.unknownBeyond.count) of \(sum.seeds)")
         if !sum.unknownBeyond.isEmpty {
             Terminal.out("beyond the budget, and undecided   seeds " + Self.list(sum.unknownBeyond))
         }

@@ -68,7 +68,7 @@ struct BatchingTests {
         for count in [1, 1, 100, 1, 20, 1] { #expect(sender.isDecided(sender.submit(count))) }
     }
 
-    @Test("after two requests have met, the next ones wait, the longer the fewer they are")
+    @Test("after two requests have met, the next ones wait for a tick or a full round")
     func loaded() throws {
         let sender = try Sender()
         try sender.load()
@@ -76,17 +76,10 @@ struct BatchingTests {
         #expect(!sender.isDecided(early))
         let many = sender.submit(Int(Limits.roundRecords))
         #expect(sender.isDecided(early) && sender.isDecided(many))
-        let some = sender.submit(Int(Limits.tickRecords))
+        let some = sender.submit()
         #expect(!sender.isDecided(some))
         sender.cluster.run(milliseconds: 5)
         #expect(sender.isDecided(some))
-        var few: [UInt64] = []
-        for _ in 0..<Limits.roundTicks {
-            #expect(!few.contains(where: sender.isDecided))
-            few.append(sender.submit())
-            sender.cluster.run(milliseconds: 5)
-        }
-        #expect(few.allSatisfy(sender.isDecided))
         sender.cluster.run(milliseconds: 100)
         #expect(sender.isDecided(sender.submit()))
     }

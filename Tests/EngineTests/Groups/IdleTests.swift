@@ -11,9 +11,12 @@ struct IdleTests {
             let cluster = EngineCluster(.sample(shards: shards))
             cluster.run(milliseconds: 3_000)
             try #require(cluster.allGroupsAreLed && cluster.daysAreOpen)
-            let start = threadTime()
-            cluster.run(milliseconds: 1_000)
-            return threadTime() - start
+            // Other processes share the cache, so the best try counts.
+            return (0..<10).reduce(.infinity) { best, _ in
+                let start = threadTime()
+                cluster.run(milliseconds: 200)
+                return min(best, threadTime() - start)
+            }
         }
         let (few, many) = (try seconds(shards: 24), try seconds(shards: 240))
         // A quadratic cost would give 100. A linear one gives more than 10, because only the few fit in the cache.

@@ -288,6 +288,7 @@ private final class DamagedEnd {
         hole = LogIndex(try #require(damage.details.first { $0.key == "from" }.flatMap { UInt64($0.value) }))
         front = try #require(engine.term(of: shard, at: hole.previous))
         peer = TestPeer(others[0], of: machine, cluster)
+        peer.sendNotice()
     }
 
     /// What the replica last requested from the peer.
@@ -324,6 +325,24 @@ final class TestPeer {
             hello: Hello(
                 cluster: cluster.topology.cluster, side: .peer, replica: replica, name: "test",
                 digest: TopologyDigest(cluster.firstMap)))
+    }
+
+    /// Sends a `NodeNotice` with an empty replica of shard 1. Before that, the node takes no entries from this peer.
+    func sendNotice(schema: UInt16 = 12) {
+        var notice = WireWriter()
+        func zeros(_ count: Int) { notice.bytes += repeatElement(0, count: count) }
+        notice.u8(0)
+        notice.u16(schema)
+        zeros(8)
+        // The open window; then the settled one, two times, empty lists, and two blank marks of disks.
+        notice.u32(1)
+        zeros(4 + 16 + 12 + 40)
+        // One claim, which is blank apart from its shard; no disputes and no forks.
+        notice.u16(1)
+        zeros(48)
+        notice.id(ShardID(1))
+        zeros(32 + 4)
+        send(.notice, notice.bytes)
     }
 
     func send(_ type: FrameType, _ body: [UInt8]) {

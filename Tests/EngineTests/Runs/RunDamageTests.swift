@@ -56,7 +56,7 @@ struct RunDamageTests {
 
     @Test("are put together when every replica has another damaged block")
     func allDamaged() throws {
-        let runs = try RunScenario { $0.runOptions.scrubPeriod = .seconds(1) }
+        let runs = try RunScenario { $0.scrubPeriod = .seconds(1) }
         let old = try runs.payLongAgo()
         for (machine, damage) in zip(runs.cluster.machines, [Damage.page, .filter, .header]) {
             damage.strike(machine.disk)

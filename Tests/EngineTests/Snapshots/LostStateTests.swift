@@ -153,6 +153,7 @@ struct LostStateTests {
         if later > 0 {
             // A peer gives the first one and is gone.
             let peer = TestPeer(other, of: machine, cluster)
+            peer.sendNotice()
             peer.send(.repairReply, entry)
             #expect(machine.engine?.metrics.repairedEntries == 1 && machine.engine?.repairs.isEmpty == false)
             peer.leave()

@@ -63,7 +63,7 @@ struct CaseTests {
         var scenario = Self.named("failover")
         scenario.resize(toKills: count)
         #expect(scenario.steps.map(\.number) == Array(1...count))
-        #expect(scenario.steps.dropFirst().allSatisfy { $0.begins == .after($0.number - 1) })
+        #expect(scenario.steps.allSatisfy { $0.begins == .at(Double(3 * $0.number + 2)) })
     }
 
     @Test("a data directory in memory is refused")

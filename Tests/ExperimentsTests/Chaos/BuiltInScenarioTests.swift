@@ -11,7 +11,10 @@ struct BuiltInScenarioTests {
     }
 
     @Test func chaosTakesTheMainPathAndTheBenchmarkOnlyWhatItNames() {
-        #expect(Scenario.builtIn.allSatisfy { $0.banks == .usual && $0.subscribers != nil && $0.windows != nil })
+        #expect(
+            Scenario.builtIn.allSatisfy {
+                ($0.banks == .usual || $0.name == "overload") && $0.subscribers != nil && $0.windows != nil
+            })
         let plain = CaseTests.named("single-80k")
         #expect(plain.load.mix == "transfers" && plain.subscribers == nil && plain.windows == nil)
     }

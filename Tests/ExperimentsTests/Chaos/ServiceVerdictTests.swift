@@ -50,6 +50,25 @@ struct ServiceVerdictTests {
                 == ["availability 96.3% (74,000 refused); the limit is 99%", "p99 10.000 s; the limit is 5.000 s"])
     }
 
+    @Test func sheddingIsNoCollapse() {
+        func collapse(_ change: (inout RunRecord) -> Void) -> [String] {
+            failures { run in
+                (run.scenario.forbidsCollapse, run.scenario.load.rate, run.load.seconds) = (true, 20_000, 15)
+                for position in run.tenths.indices { run.tenths[position].seconds = 0.1 }
+                change(&run)
+            }
+        }
+        #expect(collapse { $0.measure(served: 9_000, [.refused: 1_000], p99: 1) } == [])
+        #expect(
+            collapse { $0.measure(served: 9_000, [.bankBlamed: 1], p99: 1) }
+                == ["collapse: payments failed: 1 blamed on banks"])
+        #expect(collapse { for tenth in 60..<70 { $0.tenths[tenth].accepted = 0 } } == [])
+        #expect(collapse { for tenth in 60..<80 { $0.tenths[tenth].accepted = 0 } }.joined().hasSuffix("is 10,000"))
+        #expect(
+            collapse { for tenth in 118..<132 { $0.tenths[tenth].p99Ms = 1_500 } }
+                == ["collapse: 5 s after the last healing, p99 was 1.500 s; the limit is 1 s"])
+    }
+
     @Test func theBenchmarkFailsToo() {
         var run = EvaluationSample.run([EvaluationSample.fault()])
         run.scenario = CaseTests.named("failover")

@@ -99,7 +99,7 @@ import Testing
             write(10, harness)
             harness.events = []
             harness.log.writeCheckpoint(
-                shard: one, index: LogIndex(20), term: Term(1), membership: LogHarness.membership,
+                shard: one, at: SnapshotHead(index: LogIndex(20), term: Term(1), membership: LogHarness.membership),
                 content: CheckpointContent(state: slab("state 20 ", repeated: 900), index: [slab("index 20")]),
                 ops: &harness.ops)
             for _ in 0..<steps { harness.step() }

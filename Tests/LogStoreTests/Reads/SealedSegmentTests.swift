@@ -293,7 +293,7 @@ import Testing
             harness.settle()
         }
         harness.log.writeCheckpoint(
-            shard: two, index: LogIndex(1), term: Term(1), membership: LogHarness.membership,
+            shard: two, at: SnapshotHead(index: LogIndex(1), term: Term(1), membership: LogHarness.membership),
             content: CheckpointContent(state: Slab([1, 2, 3])), ops: &harness.ops)
         let isCheckpointSync = { (kind: DiskOperation.Kind) in
             if case .sync(.checkpointTemporary) = kind { true } else { false }

@@ -16,7 +16,7 @@ struct ClusterCommand: ParsableCommand {
         subcommands: [
             ClusterUp.self, ClusterCreate.self, ClusterInit.self, ClusterConnect.self, ClusterList.self,
             ClusterStatusCommand.self, ClusterLogs.self, ClusterRestart.self, ClusterRecover.self,
-            ClusterCertificates.self,
+            ClusterScrub.self, ClusterCertificates.self,
             GenerateCommand.self, ClusterDown.self, ClusterPurge.self,
         ],
         groupedSubcommands: [

@@ -1,20 +1,23 @@
 import ArgumentParser
 import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanGrowth
 import SuanpanLocalCluster
 import SuanpanText
+import SuanpanWire
 
 struct ClusterRecover: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Recover shards that have lost a quorum of disks (unsafe recovery).",
+        abstract: "Recover shards that have lost a quorum of disks, or have forked.",
         discussion: """
             Without --accept-loss it changes nothing: it shows from which replica each shard would recover. With \
             --accept-loss, payments that only the lost disks had are gone, even if they were acknowledged. The cluster \
             begins a new epoch: credits of lost payments are reversed, and subscribers are told. The lost nodes then \
-            start on empty disks, and are refilled. If it is interrupted, repeat it.
+            start on empty disks, and are refilled. If it is interrupted, repeat it. Of a shard whose log has forked, \
+            it keeps the side of the quorum.
 
             Example:
               suanpan cluster recover
@@ -23,6 +26,8 @@ struct ClusterRecover: AsyncParsableCommand {
     @Flag(help: "Recover, and lose what only the lost disks had.") var acceptLoss = false
     @Flag(help: "Recover although every shard has a leader: nodes were started from old copies of their disks.")
     var copiedBack = false
+    @Flag(help: "Only let recovered shards pay by their old rules, while the directory is down.")
+    var payWithoutDirectory = false
     @Option(help: "On several machines: a node whose disk is gone. Name each unresponsive node.")
     var lost: [UInt32] = []
     @Option(help: "A backup. A lost shard goes on from it if the nodes have less.", completion: .directory)
@@ -32,6 +37,7 @@ struct ClusterRecover: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
+        if payWithoutDirectory { return try await releasePayments(in: workspace) }
         var recoverer = Recoverer(workspace)
         (recoverer.lost, recoverer.isForced) = (lost.map { NodeID($0) }, copiedBack)
         (recoverer.timeout, recoverer.backup) = (timeout.duration, backup)
@@ -58,6 +64,22 @@ struct ClusterRecover: AsyncParsableCommand {
         }
     }
 
+    private func releasePayments(in workspace: Workspace) async throws {
+        let client = try Access.asOperator(workspace)
+        defer { client.close() }
+        var released: [ShardID] = []
+        for shard in try await workspace.survey().shards.filter({ $0.leader != nil }).map({ ShardID($0.id) }) {
+            let reply = try await workspace.query {
+                try await client.send(OperateRequest(.payWithoutDirectory(shard: shard)))
+            }
+            if reply.result == .started { released.append(shard) }
+        }
+        report(
+            released.isEmpty
+                ? "no shard with a leader waits for the directory"
+                : "payments go on in \(released.named), and may miss the last suspensions and blocks")
+    }
+
     /// With `--json`, standard output has only the JSON.
     private func report(_ text: String) { output.json ? Terminal.note(text) : Terminal.out(text) }
 }
@@ -73,15 +95,30 @@ struct RecoveryPreview: Encodable {
         let ledgerTime: UInt64
     }
 
+    /// The side of a fork that is given up. Its last entry and time are `nil` if its disk is gone.
+    struct Fork: Encodable {
+        let shard: ShardID
+        let node: NodeID
+        let firstIndex: LogIndex
+        let lastIndex: LogIndex?
+        let ledgerTime: UInt64?
+    }
+
     /// The new one; `nil` = nothing is lost.
     var epoch: Epoch?
     /// Those that have lost their quorum.
     var shards: [Shard] = []
+    var forks: [Fork] = []
 
     init() {}
 
     init(_ plan: Recovery.Plan) {
         epoch = plan.map.epoch
+        forks = plan.forks.map { fork, end in
+            Fork(
+                shard: fork.shard, node: fork.replica.node, firstIndex: fork.index, lastIndex: end?.index,
+                ledgerTime: end?.ledgerTime.rawValue)
+        }.sorted { ($0.shard, $0.node) < ($1.shard, $1.node) }
         shards = plan.sources.map {
             Shard(
                 id: $0.shard, replicasLeft: $0.replicasLeft, node: $0.node, fromBackup: $0.needsBackup,
@@ -99,7 +136,19 @@ struct RecoveryPreview: Encodable {
                     "\(shard.lastIndex)", WallTime(shard.ledgerTime).decision,
                 ]
             }
-        ).text
+        ).text + forksText
+    }
+
+    private var forksText: String {
+        guard !forks.isEmpty else { return "" }
+        let rows = forks.map { fork -> [String] in
+            [
+                "\(fork.shard)", "node \(fork.node)", "\(fork.firstIndex)", fork.lastIndex?.description ?? "?",
+                fork.ledgerTime.map { WallTime($0).decision } ?? "?",
+            ]
+        }
+        return "\nThe other side of each fork is given up. 'suanpan audit' lists its payments.\n"
+            + Table(["shard", "given up on", "from entry", "last entry", "last decision (UTC)"], rows: rows).text
     }
 }
 
@@ -114,6 +163,9 @@ extension Recovery.Plan {
         if !absent.isEmpty {
             let start = running == nil ? "" : ": 'suanpan cluster restart \(absent.target)\(workspace.flag)'"
             lines.append("start \(absent.named) on empty disks, which are then refilled\(start)")
+        }
+        for node in Set(forks.filter { $0.value != nil }.map(\.key.replica.node)).sorted() {
+            lines.append("stop node \(node), move its data directory to a safe place, and start it again")
         }
         if sources.contains(where: \.shard.isDirectory) {
             lines.append("repeat the last changes of the directory: it has lost those that no shard had")

@@ -30,7 +30,7 @@ struct Demo: Sendable {
         display.begin(.machine, "measuring how many payments it can take")
         var experiment = Experiment(plan.trial, on: testbed)
         // With a limit on the payments in flight, a slow machine gets no long backlog.
-        experiment.configure = { $0.maximumPending = plan.peak / 4 }
+        experiment.configure = { $0.maximumPending = plan.peak / 3 }
         let reached = try await run(experiment).load.servedPerSecond
         let fitted = plan.fitted(toTrial: reached)
         display.update { $0.expect(fitted) }
@@ -38,25 +38,18 @@ struct Demo: Sendable {
         return fitted
     }
 
-    func killNode(_ plan: DemoPlan) async throws {
-        let load = plan.evening.load
-        display.begin(.failover, "a normal load of \(load.rate!.grouped) TPS; soon a node is killed")
-        var experiment = Experiment(plan.evening, on: testbed)
-        experiment.progress = show
-        // A busy machine may never return to its earlier latency, so the demo waits only for the node.
-        experiment.isOver = { $0.tenths.count > Int(load.seconds! * 10) && $0.faults.first?.caughtUp != nil }
-        display.end(.failover, DemoFindings.failover(try await run(experiment)))
-    }
-
     func surge(_ plan: DemoPlan) async throws {
-        display.update { $0.mark("midnight", at: $0.seconds.count) }
         display.begin(.midnight, "offering \(plan.peak.grouped) TPS, with authorisations, rejections and refunds")
         var experiment = Experiment(plan.midnight, on: testbed)
         experiment.progress = show
-        display.end(.midnight, DemoFindings.surge(try await run(experiment).load, peak: plan.peak))
+        // A busy machine may never return to its earlier latency, so the demo waits only for the node.
+        experiment.isOver = { $0.tenths.count > Int(plan.seconds * 10) && $0.faults.first?.caughtUp != nil }
+        let run = try await run(experiment)
+        display.end(.midnight, DemoFindings.surge(run.load, peak: plan.peak))
+        display.end(.failover, DemoFindings.failover(run))
     }
 
-    /// Stops the cluster, and compares its logs with the journal of all three loads.
+    /// Stops the cluster, and compares its logs with the journal of both loads.
     func audit() async throws {
         display.begin(.audit, "replaying the logs of all replicas with an independent model")
         let killed = try await testbed.stop()
@@ -95,14 +88,14 @@ struct Demo: Sendable {
                 $0.see(status)
             }
         case .began(let fault):
-            display.update { $0.markKill(of: fault.nodes[0], at: Int(fault.begin)) }
-            display.begin(.failover, "kill -9 of node \(fault.nodes[0]): the other replicas elect new leaders")
+            display.update { $0.markPowerCut(of: fault.nodes[0], at: Int(fault.begin)) }
+            display.begin(.failover, "node \(fault.nodes[0]) has lost power: the other cities elect new leaders")
         case .ended(let fault):
             display.begin(.failover, "node \(fault.nodes[0]) restarts")
         case .over(let fault):
             display.update { $0.mark("back", at: Int(fault.caughtUp ?? 0)) }
             display.begin(.failover, "node \(fault.nodes[0]) is in sync again")
-        case .missed(let fault): throw LaunchError.failed("no node was killed: \(fault.failure ?? "")")
+        case .missed(let fault): throw LaunchError.failed("no city lost power: \(fault.failure ?? "")")
         }
     }
 }

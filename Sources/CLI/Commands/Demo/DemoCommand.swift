@@ -5,13 +5,13 @@ import SuanpanExperiments
 import SuanpanLocalCluster
 import SuanpanText
 
-/// Shows a failover and the peak on a cluster in three cities, and audits the result. `make demo` runs it.
+/// Shows a failover at the peak on a cluster in three cities, and audits the result. `make demo` runs it.
 struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "demo", abstract: "Show a failover and the midnight peak, then settle and audit.",
+        commandName: "demo", abstract: "Show a failover at the midnight peak, then settle and audit.",
         discussion: """
-            Starts three nodes in three cities, and measures this machine. Kills a node under a normal load, and \
-            restarts it. Then the load surges to the peak, with banks that authorise. At last it settles the window, \
+            Starts three nodes in three cities, and measures this machine. Then it offers the peak load, with \
+            banks that authorise. Meanwhile a city loses power, and comes back. At last it settles the window, \
             audits the replicas' logs, and removes the cluster. It takes less than a minute.
 
             Example:
@@ -23,7 +23,7 @@ struct DemoCommand: AsyncParsableCommand {
     var rate = DemoPlan.usual.peak
     @Option(
         in: DurationOption(seconds: 3)...DurationOption(argument: "1h")!,
-        help: "How long the peak lasts. The normal load grows and shrinks with it.")
+        help: "How long the peak lasts. The power cut takes a quarter of that.")
     var duration = DurationOption(seconds: Int(DemoPlan.usual.seconds))
     @Flag(help: "Keep the stopped cluster: 2 to 3 GB. After a failure it always stays.") var keep = false
     @OptionGroup var page: ConsoleOptions
@@ -60,7 +60,6 @@ struct DemoCommand: AsyncParsableCommand {
         await page.start(supervisor, report: display.note, warn: display.note)
         try await demo.showCluster()
         let plan = try await demo.measureMachine(for: plan)
-        try await demo.killNode(plan)
         try await demo.surge(plan)
         try await demo.settle()
         try await demo.audit()

@@ -54,7 +54,8 @@ final class DemoDisplay: Sendable {
 
     private func show(_ lines: [String]) {
         let colours: [String: Colour] = [
-            "down": .red, "kill": .red, "invalid": .red, "syncing": .yellow, "only": .yellow, "behind": .yellow,
+            "down": .red, "power": .red, "cut": .red, "invalid": .red, "syncing": .yellow, "only": .yellow,
+            "behind": .yellow,
         ]
         let text = lines.joined(separator: "\n")
         Terminal.redraw(Terminal.hasColours ? text.coloured(colours) : text)

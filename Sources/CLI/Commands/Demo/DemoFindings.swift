@@ -16,16 +16,15 @@ package enum DemoFindings {
     package static func failover(_ run: RunRecord) -> [String] {
         guard let fault = run.faults.first, let node = run.nodes.first(where: { fault.nodes.contains($0.id) }),
             let end = fault.end, let caughtUp = fault.caughtUp
-        else { return ["no node was killed and came back"] }
-        let rate = Readable.whole(run.load.servedPerSecond)
+        else { return ["no city lost power and came back"] }
         return [
-            "node \(node.id) (\(node.city)) killed at \(rate) TPS: \(failoverTime(fault, run))",
+            "\(node.city) had no power for \(Readable.seconds(end - fault.begin)): \(failoverTime(fault, run))",
             "it was in sync again \(Readable.seconds(caughtUp - end)) after its restart",
             "availability \(run.load.availability.text)",
         ]
     }
 
-    /// The longest outage of a shard, from the kill until the node was in sync again.
+    /// The longest outage of a shard, from the power cut until the node was in sync again.
     private static func failoverTime(_ fault: RunRecord.Fault, _ run: RunRecord) -> String {
         let outages = run.outages.filter(fault.owns)
         guard outages.allSatisfy(\.isOver) else { return "a shard has stopped" }
@@ -43,7 +42,6 @@ package enum DemoFindings {
             "\(percent(load.withAuthorisation)) needed authorisation, \(percent(load.rejectedCount)) were rejected",
             "latency p50 \(Readable.milliseconds(load.p50Ms)), p99 \(Readable.milliseconds(load.p99Ms)), "
                 + "with the time that banks take",
-            "availability \(load.availability.text)",
         ]
     }
 

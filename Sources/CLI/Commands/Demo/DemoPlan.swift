@@ -2,10 +2,10 @@ import SuanpanExperiments
 import SuanpanFaults
 import SuanpanWorkload
 
-/// The demo's three loads: the files of `cluster/scenarios/demo`, scaled to a peak and its duration.
+/// The demo's two loads: the files of `cluster/scenarios/demo`, scaled to a peak and its duration.
 package struct DemoPlan: Sendable {
     private static let files = Scenario.builtIn(in: "demo")
-    package static let usual = DemoPlan(peak: files[2].load.rate!, seconds: files[2].load.seconds!)
+    package static let usual = DemoPlan(peak: files[1].load.rate!, seconds: files[1].load.seconds!)
 
     /// In payments per second.
     package let peak: Int
@@ -17,14 +17,12 @@ package struct DemoPlan: Sendable {
     }
 
     package var trial: Scenario { scaled(Self.files[0], inTime: false) }
-    package var evening: Scenario { scaled(Self.files[1]) }
-    package var midnight: Scenario { scaled(Self.files[2]) }
+    package var midnight: Scenario { scaled(Self.files[1]) }
 
-    /// The plan for a machine that has reached so many TPS in the trial. The peak needs a tenth in reserve.
+    /// The plan for a machine that has reached so many TPS in the trial. The peak is at most 70% of that, because
+    /// the city that comes back has to catch up beside it.
     package func fitted(toTrial reached: Double) -> DemoPlan {
-        guard reached < Double(peak) * 1.1 else { return self }
-        // A saturated cluster has full batches and long queues. It keeps up only with less than it reaches then.
-        return DemoPlan(peak: (reached * 0.8).roughRate, seconds: seconds)
+        reached * 0.7 < Double(peak) ? DemoPlan(peak: (reached * 0.7).roughRate, seconds: seconds) : self
     }
 
     private func scaled(_ file: Scenario, inTime: Bool = true) -> Scenario {

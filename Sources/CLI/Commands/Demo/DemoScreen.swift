@@ -6,7 +6,7 @@ import SuanpanWorkload
 /// What the demo shows on a terminal: the cities, a chart of the throughput, and its steps.
 package struct DemoScreen: Sendable {
     package enum Step: String, CaseIterable, Sendable {
-        case cluster, machine, failover, midnight, settlement, audit
+        case cluster, machine, midnight, failover, settlement, audit
     }
 
     /// What each step does, or has found.
@@ -22,7 +22,7 @@ package struct DemoScreen: Sendable {
     package init(title: String) { self.title = title }
 
     package mutating func expect(_ plan: DemoPlan) {
-        (peak, length) = (plan.peak, Int(plan.evening.load.seconds! + plan.seconds) + 1)
+        (peak, length) = (plan.peak, Int(plan.seconds) + 1)
     }
 
     mutating func see(_ status: ClusterStatus) {
@@ -35,8 +35,8 @@ package struct DemoScreen: Sendable {
     /// Names a second below the chart.
     package mutating func mark(_ text: String, at second: Int) { marks.append((second, text)) }
 
-    mutating func markKill(of node: UInt32, at second: Int) {
-        mark("kill", at: second)
+    mutating func markPowerCut(of node: UInt32, at second: Int) {
+        mark("power cut", at: second)
         for position in nodes.indices where nodes[position].id == node { nodes[position].state = "down" }
     }
 
@@ -89,10 +89,6 @@ package struct DemoScreen: Sendable {
         }
         return bars + [Self.indent + names]
     }
-}
-
-extension LoadInterval {
-    fileprivate var servedPerSecond: Double { Double(served) / max(seconds, 1e-3) }
 }
 
 extension String {

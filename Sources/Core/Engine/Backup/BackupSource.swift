@@ -46,9 +46,9 @@ final class BackupSource {
             then(reply)
         }
         guard reply.mapNumber <= request.mapNumber else { return respond(engine.map.slab) }
-        guard let group = engine.groups[request.shard], !group.lacksState, engine.isLogBegun(of: group) else {
-            return then(reply)
-        }
+        guard let group = engine.groups[request.shard], !group.lacksState, engine.isLogBegun(of: group),
+            group.raft.halted == nil
+        else { return then(reply) }
         reply.applied = group.appliedEnd
         reply.isCurrent = group.raft.leaderIsLive && engine.isInSync(group.shard)
         switch request.part {

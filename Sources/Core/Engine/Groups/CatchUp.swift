@@ -10,14 +10,28 @@ struct CatchUp {
     private var round: (goal: LogIndex, began: MonotonicTime)?
     /// When the last round ended; `nil` = it was long, or none has ended in this process.
     private var levelAt: MonotonicTime?
+    /// How long the last round took; `nil` = none has ended in this process.
+    private var lastRound: MonotonicTime.Span?
 
     /// The leader has said how much is committed.
     mutating func heard(commit: LogIndex, applied: LogIndex, now: MonotonicTime) {
         if let round, applied >= round.goal {
             levelAt = now - round.began < Self.shortRound ? now : nil
-            self.round = nil
+            (self.round, lastRound) = (nil, now - round.began)
         }
-        if applied >= commit { (round, levelAt) = (nil, now) } else if round == nil { round = (commit, now) }
+        if applied >= commit {
+            (round, levelAt, lastRound) = (nil, now, .zero)
+        } else if round == nil {
+            round = (commit, now)
+        }
+    }
+
+    /// Whether the replica applies within 400 ms what its leader commits. A bank has a second or more to respond, so it
+    /// can still do that through another replica.
+    func isPrompt(applied: LogIndex, now: MonotonicTime) -> Bool {
+        let limit = MonotonicTime.Span.milliseconds(400)
+        if let round, applied < round.goal, now - round.began >= limit { return false }
+        return lastRound.map { $0 < limit } ?? false
     }
 
     func isLevel(applied: LogIndex, now: MonotonicTime) -> Bool {

@@ -111,6 +111,7 @@ extension ClearingShard {
         // On a full disk, timeouts wait like credits and markers. Many thousands of them may be due.
         if !engine.isDiskFull { endOverdue(now: now, in: engine) }
         pullDirectory(newest, now: now, in: engine)
+        learnRules(newest: newest.version, in: engine)
         // No business day opens or closes before the directory's first page of the epoch. Then it does at once.
         guard ledger.secret != .none, ledger.newestDirectory.epoch >= engine.map.epoch else { return }
         let isCheckDue = markersCheckedAt.map { now - $0 >= .seconds(1) } ?? true

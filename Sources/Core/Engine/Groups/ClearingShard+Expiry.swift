@@ -11,6 +11,9 @@ extension ClearingShard {
     /// now, so nobody takes the banks for silent.
     private static let grace = MonotonicTime.Span.seconds(1)
 
+    /// In microseconds: how long after its deadline a slow shard ends a payment.
+    private static let longestHold: UInt64 = 3_000_000
+
     private func nextShift(in engine: Engine) -> Int64 {
         timeouts.shift(for: sequence.nextTime(at: engine.wall), at: engine.wallReadAt)
     }
@@ -33,7 +36,11 @@ extension ClearingShard {
             now - (group.leaderSince ?? now) >= Self.grace, group.mayStamp(in: engine)
         else { return }
         let room = min(Self.records, sequence.recordRoom - open.records)
-        let ends = ledger.overdue(at: timeOfDeadlines(in: engine), atMost: room)
+        // An expiry puts a silent bank offline. While the shard itself is slow, the bank's late response gets the time
+        // to come first. That response ends the payment as timed out too, so no deadline is longer.
+        let isSlow = availability.delayedAt.map { now - $0 < Self.grace } == true
+        let time = max(timeOfDeadlines(in: engine).rawValue, Self.longestHold) - (isSlow ? Self.longestHold : 0)
+        let ends = ledger.overdue(at: WallTime(time), atMost: room)
         if ends.count < Self.records { overdueCheckedAt = now }
         guard !ends.isEmpty else { return }
         // Under overload, the open entry is full in most ticks.

@@ -68,6 +68,12 @@ final class ClearingShard {
     /// Duplicate checks and reads of runs that are under way. The replica is not removed before they end.
     var searches = 0
     var load = Load()
+    var rules = RulesWatch()
+    var responseDelay = ResponseDelay()
+    /// The size of the last checkpoint of this process.
+    var checkpointBytes = 0
+    /// Whether a checkpoint after the last entry is worth its cost, because it shortens the next restart.
+    private(set) var hasLongReplay = false
     var availability = ShardAvailability()
 
     /// What the leader must know about a sealed entry until the entry is applied.
@@ -124,6 +130,9 @@ final class ClearingShard {
         for source in 1..<incoming.count {
             incoming[source].inherited = ledger.incomingCursor(from: ShardID(UInt16(source))).number
         }
+        responseDelay = ResponseDelay()
+        rules.learning = (engine.now, nil)
+        learnRules(newest: engine.newestDirectory.version, in: engine)
         engine.emit(.shardReady, of: shard, ["term": "\(group.raft.term)"])
     }
 
@@ -194,10 +203,19 @@ final class ClearingShard {
 
     // MARK: Apply
 
+    /// Ledger time in periods of four seconds. Each shard's periods begin at another moment.
+    private var checkpointPeriod: UInt64 {
+        (ledger.lastLedgerTime.rawValue + UInt64(shard.rawValue) * 1_530_000) / 4_000_000
+    }
+
     func apply(_ entry: RaftEntry, in engine: Engine) {
         let beginsEpoch = entry.term.epoch > ledger.epoch
+        let period = checkpointPeriod
         ledger.apply(entry.payload.bytes, index: entry.index, term: entry.term, decisions: &decisions)
         if beginsEpoch { forgetStagedCredits() }
+        hasLongReplay =
+            checkpointPeriod != period
+            && ledger.appliedBytes - ledger.checkpointedBytes > max(2 * checkpointBytes, 4 << 20)
         appliedAt = engine.now
         engine.metrics.appliedRecords += UInt64(decisions.count)
         engine.learn(ledger.windowState)
@@ -206,6 +224,7 @@ final class ClearingShard {
         mayOweCredits = true
         guard group.isLeader else { return }
         afterApply(entry)
+        responseDelay.applied(through: ledger.nextOrdinal, responded: ledger.newestResponded, now: engine.now)
         availability.count(decisions, now: engine.now)
         for correction in ledger.corrections { emit(correction, in: engine) }
         while let (index, term, sealed) = proposed.first, index <= entry.index {

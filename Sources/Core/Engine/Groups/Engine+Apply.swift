@@ -3,16 +3,23 @@ import SuanpanRaft
 
 /// Applies committed entries. They come from memory if they are still there, otherwise from the log on disk.
 extension Engine {
+    /// One loop iteration may apply a read of every shard, and the peers must not miss this node meanwhile.
+    private static let replayBytes = 256 << 10
+
     func apply(_ group: Group) {
-        guard !group.isReading, !group.lacksState else { return }
+        guard !group.isReading, !group.lacksState, !group.comparison.isSpliced else { return }
         // A leader refuses payments instead. The entries wait in the log, and not as memtables in memory.
         if group.clearing?.areMemtablesBehind == true, !group.isLeader { return }
-        while group.applied < group.commit {
+        // A follower that catches up leaves the rest for the next iteration, so that its node goes on responding.
+        var bytes = 0
+        while group.applied < group.commit, group.isLeader || bytes < Self.replayBytes {
             guard let entry = group.raft.entryInPlace(at: group.applied.next) else {
                 group.isReading = true
-                return readLog(group.shard, from: group.applied.next, maxBytes: 4 << 20, for: .apply(group))
+                return readLog(group.shard, from: group.applied.next, maxBytes: Self.replayBytes, for: .apply(group))
             }
+            guard group.isContinued(by: entry) else { return foundSplice(in: group) }
             group.apply(entry, in: self)
+            bytes += entry.payload.count
         }
         if let shard = group.clearing { updateRuns(of: shard) }
         queries.serve(group, in: self)
@@ -40,6 +47,7 @@ extension Engine {
         where entry.index == group.applied.next && entry.index <= group.commit
             && group.raft.termInPlace(at: entry.index) == entry.term
         {
+            guard group.isContinued(by: entry) else { return foundSplice(in: group) }
             group.apply(entry, in: self)
         }
         apply(group)

@@ -15,14 +15,18 @@ extension Engine {
         guard !group.isCheckpointing, group.waitingCheckpoint == nil, group.applied > infos.first?.index ?? .zero,
             !group.lacksState
         else { return }
+        // Replicas differ in when they shorten their replay. Two hashes without a third would decide no dispute.
+        let isCompared = group.clearing.map { $0.ledger.checkpointDue || !$0.hasLongReplay } ?? true
         let content = group.ledger.encodeCheckpoint()
         group.waitingCheckpoint = (group.head, content)
+        group.clearing?.checkpointBytes = content.sections.joined().reduce(0) { $0 + $1.count }
         group.checkpointSegment = log.lastAddress.segment
+        guard isCompared else { return }
         let hash = group.ledger.hashKey.hash(content.state)
-        let state = StateHash(shard: group.shard, index: group.applied, hash: hash)
+        let state = StateHash(shard: group.shard, index: group.applied, chain: group.head.chain, hash: hash)
         group.stateHashes.append(state)
         if group.stateHashes.count > 4 { group.stateHashes.removeFirst() }
-        compareStates(of: group.shard, at: group.applied)
+        compareCheckpoints(of: group)
         emit(
             .checkpoint, of: group.shard,
             ["index": "\(group.applied)", "hash": String(state.hash, radix: 16)])
@@ -37,9 +41,7 @@ extension Engine {
             group.waitingCheckpoint = nil
             group.isCheckpointing = true
             log.keepCheckpoints(of: group.shard, before: dayOpenings(of: group))
-            log.writeCheckpoint(
-                shard: group.shard, index: head.index, term: head.term, membership: head.membership,
-                content: content, ops: &effects.disk)
+            log.writeCheckpoint(shard: group.shard, at: head, content: content, ops: &effects.disk)
         }
     }
 
@@ -68,8 +70,10 @@ extension Engine {
     /// Lets the log delete its oldest segments if nobody needs them.
     func expireSegments() {
         guard phase == .running || phase == .stopping else { return }
-        // A removed replica's entries stay until its log's new start is durable.
-        let shards = log.shards.filter { shard in !removals.contains { $0.shard == shard } }
+        // A removed replica's entries stay until its log's new start is durable. A halted one may have the only copy.
+        let shards = log.shards.filter { shard in
+            !removals.contains { $0.shard == shard } && groups[shard]?.mayHaveOnlyCopy != true
+        }
         let retained = shards.map { (shard: $0, from: groups[$0].map(firstNeeded)) }
         log.expire(retained: retained, ops: &effects.disk, events: &logEvents.waiting)
     }

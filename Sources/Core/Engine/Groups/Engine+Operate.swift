@@ -23,7 +23,14 @@ extension Engine {
         switch operation {
         case .transferLeadership(_, let node): group.isLeader ? transferLeadership(of: group, to: node) : nil
         case .confirmDate(_, let today): group.isReady ? confirm(today, for: group) : nil
+        case .payWithoutDirectory: group.isReady ? payWithoutDirectory(group) : nil
         }
+    }
+
+    private func payWithoutDirectory(_ group: Group) -> OperateReply {
+        guard let shard = group.clearing, now >= shard.rules.paysUntil else { return OperateReply(.done) }
+        shard.rules.paysUntil = now + RulesWatch.absence
+        return OperateReply(.started)
     }
 
     private func transferLeadership(of group: Group, to node: NodeID?) -> OperateReply {

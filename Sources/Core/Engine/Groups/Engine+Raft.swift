@@ -28,7 +28,7 @@ extension Engine {
             persists.add(sequence, of: group, at: logSequence, now: now)
         case .persistHardState(let state, let sequence):
             persists.add(sequence, of: group, at: log.appendHardState(state, shard: group.shard), now: now)
-        case .send(let message): peer(message.to.node)?.add(message)
+        case .send(let message): if group.comparison.trusts(message.to.node) { peer(message.to.node)?.add(message) }
         case .committed(let index): group.commit = max(group.commit, index)
         case .becameLeader(let term):
             group.leaderSince = now
@@ -52,10 +52,7 @@ extension Engine {
         case .loadEntries(let follower, let from, let maxBytes):
             readLog(group.shard, from: from, maxBytes: maxBytes, for: .follower(group, follower))
         case .needsSnapshot(let follower): snapshotSender.begin(of: group, to: follower, in: self)
-        case .quarantined(let replica):
-            emit(
-                .replicaQuarantined, of: group.shard,
-                ["replica": "\(replica)", "action": Self.newDisk(for: replica.node)])
+        case .quarantined(let replica): emit(.replicaQuarantined, of: group.shard, ["replica": "\(replica)"])
         case .cameBackEmpty(let replica):
             emit(
                 .replicaCameBackEmpty, of: group.shard,

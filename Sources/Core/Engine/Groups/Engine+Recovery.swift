@@ -63,7 +63,9 @@ extension Engine {
         state.hardState.commit = max(state.hardState.commit, applied)
         let raft = RaftReplica(
             group: shard, me: me, recovered: state, preferred: wanted.first, seed: random.next(), now: now)
-        let head = SnapshotHead(index: applied, term: checkpoint?.info.term ?? .zero, membership: membership)
+        let head = SnapshotHead(
+            index: applied, term: checkpoint?.info.term ?? .zero, membership: membership,
+            chain: checkpoint?.info.chain ?? 0)
         do {
             let ledger = try restore(shard, from: checkpoint)
             let group = Group(
@@ -71,7 +73,9 @@ extension Engine {
                 runs: runs)
             saveFence(of: group)
             group.checkpointSegment = log.lastAddress.segment
+            group.clearing?.queue = Shares(limit: configuration.shardQueueRecords)
             groups.add(group)
+            haltIfForked(group)
             enterEpoch(group)
             if isOldImage, phase == .starting { self.raft(of: group) { $0.distrustDisk(&$1) } }
             if let shard = group.clearing { updateRuns(of: shard) }
@@ -129,5 +133,8 @@ extension Engine {
         recovering = []
         phase = .running
         emit(.recovered, ["replica": "\(me)", "groups": "\(groups.all.count)"])
+        if isOldImage { fencedAt = log.appendedThrough }
+        for peer in peers { compareReplicas(with: peer) }
+        sendNotices()
     }
 }

@@ -22,11 +22,15 @@ extension Engine {
             return refuse(reply, shard: submit.shard, refused.code, record: refused.record, message: refused.message)
         }
         if refusesForDate(reply, group) { return shard.availability.countRefused(submit.count, now: now) }
+        if now >= shard.rules.paysUntil, submit.debitsAnew {
+            shard.availability.countRefused(submit.count, now: now)
+            return refuse(reply, shard: submit.shard, .unavailable, message: "the shard waits for the directory")
+        }
         let account = connection.account
         guard shard.queue.hasRoom(for: submit.count, of: account),
             connection.pendingRequests < Limits.connectionWindowRequests,
             connection.pendingBytes + bytes <= Limits.connectionWindowBytes, duplicateCheck.hasRoom(for: account),
-            !shard.areRunsBehind || (0..<submit.count).allSatisfy({ submit[$0].act?.isEnd == true })
+            !shard.areRunsBehind && !isFlooded(shard, by: account) || submit.onlyEndsPayments
         else {
             shard.availability.countRefused(submit.count, now: now)
             return refuse(reply, shard: submit.shard, .overloaded)
@@ -36,6 +40,13 @@ extension Engine {
         connection.pendingBytes += bytes
         let request = PendingRequest(reply: reply, count: submit.count, bytes: bytes, account: account)
         admit(request, submit.records, RunSearch(shard))
+    }
+
+    /// Whether full entries have waited long for the pipeline, and this account has its part in them. A sender that
+    /// keeps to its limit (`Admission` in the client) never causes that. One that ignores it must not delay the others.
+    private func isFlooded(_ shard: ClearingShard, by account: Account) -> Bool {
+        guard shard.queue[account] >= Limits.maximumRecords / 4, let oldest = shard.closed.first else { return false }
+        return now - oldest.entry.closedAt > .milliseconds(200)
     }
 
     /// Looks the records up, and puts them into the open entry together with their facts. If that needs the disk, the
@@ -141,19 +152,29 @@ extension Engine {
             return duplicateCheck.start(check, in: self)
         }
         release(request)
-        send(decisions, .submitReply, shard: shard.shard, to: request.reply)
+        send(decisions, .submitReply, shard: shard.shard, delay: shard.responseDelay.milliseconds, to: request.reply)
     }
 
-    func send(_ decisions: ArraySlice<Decision>, _ type: FrameType, shard: ShardID, to reply: ReplyAddress) {
+    func send(
+        _ decisions: ArraySlice<Decision>, _ type: FrameType, shard: ShardID, delay: UInt16 = 0, to reply: ReplyAddress
+    ) {
         guard let connection = connections[reply.connection] else { return }
         if type == .submitReply { metrics.count(decisions) }
         connection.output.write { writer in
             decisions.withUnsafeBufferPointer {
-                Decisions.encode(type, request: reply.request, shard: shard, $0, into: &writer)
+                Decisions.encode(type, request: reply.request, shard: shard, $0, responseDelay: delay, into: &writer)
             }
         }
         markDirty(connection)
     }
+}
+
+extension Submit {
+    /// Whether a record is a new payment or withdrawal.
+    fileprivate var debitsAnew: Bool { (0..<count).contains { self[$0].act == .payment && self[$0].kind != .deposit } }
+
+    /// Whether all records are responses or cancellations, so that the request begins no work.
+    fileprivate var onlyEndsPayments: Bool { (0..<count).allSatisfy { self[$0].act?.isEnd == true } }
 }
 
 extension Instruction {

@@ -41,7 +41,9 @@ extension Engine {
             return refuse(reply, shard: request.shard, .notLeader)
         }
         if refusesForEpoch(reply, shard.group) { return }
-        send(shard.page(request, for: connection), to: reply)
+        var page = shard.page(request, for: connection)
+        page.hasFork = hasFork
+        send(page, to: reply)
     }
 
     // MARK: Status

@@ -58,8 +58,7 @@ final class Group {
     var logBegins = LogSequence.zero
     /// The state hashes of the latest checkpoints, newest last.
     var stateHashes: [StateHash] = []
-    /// Two replicas have different states, and no quorum has confirmed either of them yet.
-    var dispute: (mine: StateHash, other: (node: NodeID, hash: UInt64), since: MonotonicTime)?
+    var comparison = Comparison(after: .blank)
     /// A checkpoint that must not be written before the own log is durable up to its index.
     var waitingCheckpoint: (head: SnapshotHead, content: CheckpointContent)?
     /// True while a checkpoint or an installed snapshot is being written.
@@ -85,6 +84,7 @@ final class Group {
         case .clearing(let ledger): boundMachine = .clearing(ClearingShard(of: self, ledger: ledger, runs: runs))
         case .directory(let ledger): boundMachine = .directory(DirectoryShard(of: self, ledger: ledger))
         }
+        comparison = Comparison(after: runningHash)
     }
 
     /// Every entry up to here has been applied.
@@ -101,7 +101,11 @@ final class Group {
     }
 
     /// O(state).
-    var stateHash: StateHash { StateHash(shard: shard, index: applied, hash: ledger.stateHash) }
+    var stateHash: StateHash { StateHash(shard: shard, index: applied, chain: head.chain, hash: ledger.stateHash) }
+    /// O(1). The directory has only the chain.
+    private var runningHash: StateHash {
+        StateHash(shard: shard, index: applied, chain: head.chain, hash: clearing?.ledger.runningHash ?? 0)
+    }
 
     var isLeader: Bool { raft.role == .leader }
     /// The replica's role, as shown in the status.
@@ -141,6 +145,15 @@ final class Group {
         preferredBackOff = min(preferredBackOff * 2, .seconds(60))
     }
 
+    /// Whether the header of the next entry fits the ledger. One of another history usually does not.
+    func isContinued(by entry: RaftEntry) -> Bool {
+        guard entry.kind == .data, let header = EntryHeader.peek(entry.payload.bytes) else { return true }
+        guard let ledger = clearing?.ledger else { return header.ledgerTime > lastLedgerTime }
+        return header.ledgerTime > ledger.lastLedgerTime && header.firstOrdinal == ledger.nextOrdinal
+            && header.horizon >= ledger.horizon && header.windows.open >= ledger.windowState.open
+            && header.windows.settled >= ledger.windowState.settled
+    }
+
     func apply(_ entry: RaftEntry, in engine: Engine) {
         precondition(entry.index == applied.next, "apply out of order: \(entry.index) after \(applied) in \(shard)")
         switch entry.kind {
@@ -156,8 +169,12 @@ final class Group {
             head.membership = membership
         case .noop: break
         }
-        head.index = entry.index
-        head.term = entry.term
+        head.pass(entry)
+        comparison.reach(runningHash)
+        // A replay is faster than the notices, and must not pass a claim without comparing it.
+        if applied.rawValue % UInt64(Comparison.memory) == 0 {
+            for other in comparison.others.indices { engine.compareHashes(of: self, with: other) }
+        }
         stuckSince = nil
         raft.applied(through: entry.index)
         if isLeader, readyTerm != raft.term, entry.term == raft.term {
@@ -176,7 +193,7 @@ final class Group {
     /// Runs for every entry, so it does without the existential `ledger`.
     private var isCheckpointDue: Bool {
         switch machine {
-        case .clearing(let shard): shard.ledger.checkpointDue
+        case .clearing(let shard): shard.ledger.checkpointDue || shard.hasLongReplay
         case .directory(let directory): directory.ledger.checkpointDue
         }
     }
@@ -209,6 +226,7 @@ final class Group {
         default: preconditionFailure("a snapshot of another kind of group")
         }
         head = snapshot
+        comparison.reach(runningHash)
         commit = max(commit, applied)
         resumeApply()
         stuckSince = nil

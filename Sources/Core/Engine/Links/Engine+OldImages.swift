@@ -24,9 +24,11 @@ struct DiskMark: WireStruct, Equatable {
 ///
 /// Nobody notices it if all peers have restarted too: docs/operating/disasters.md.
 extension Engine {
-    /// Blank until the log is recovered, and the marks that peers have named by then are checked.
-    var diskMark: DiskMark {
-        phase == .starting ? .blank : DiskMark(incarnation: me.incarnation, run: runNumber, synced: log.syncedAddress)
+    /// The new mark replaces the one that the peer remembers. So it is blank until that one is checked, and until the
+    /// fences that it may have caused would survive a crash.
+    func diskMark(for peer: Peer) -> DiskMark {
+        guard phase != .starting, peer.notice != nil, log.syncedThrough >= fencedAt else { return .blank }
+        return DiskMark(incarnation: me.incarnation, run: runNumber, synced: log.syncedAddress)
     }
 
     /// Lets all replicas recover like those with a damaged log, if a peer knows a longer log of an earlier run.
@@ -41,7 +43,8 @@ extension Engine {
         emit(
             .oldImage, ["peer": "\(witness.node)", "action": "if a shard then has no leader: suanpan cluster recover"])
         for group in groups.all { raft(of: group) { $0.distrustDisk(&$1) } }
+        fencedAt = log.appendedThrough
     }
 
-    private var runNumber: UInt64 { configuration.seed }
+    var runNumber: UInt64 { configuration.seed }
 }

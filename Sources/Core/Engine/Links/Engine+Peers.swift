@@ -15,10 +15,7 @@ extension Engine {
     func reachableMembers(of group: Group) -> [NodeID] {
         var nodes = group.memberNodes
         if let leader = group.raft.leader?.node, !nodes.contains(leader) { nodes.append(leader) }
-        return nodes.filter { node in
-            guard let peer = peer(node), peer.isConnected else { return false }
-            return peer.report.map { $0[group.shard] != nil } ?? true
-        }
+        return group.raft.halted == nil ? nodes.filter(group.comparison.trusts) : []
     }
 
     /// The connected nodes whose replicas an unsafe recovery has left out of the shard, and that have applied nothing
@@ -26,7 +23,7 @@ extension Engine {
     func leftOutReplicas(of group: Group) -> [NodeID] {
         guard let loss = map.losses.last(where: { $0.shard == group.shard }) else { return [] }
         return peers.filter { peer in
-            guard peer.isConnected, !group.memberNodes.contains(peer.node) else { return false }
+            guard group.comparison.trusts(peer.node), !group.memberNodes.contains(peer.node) else { return false }
             return peer.report?[group.shard].map { $0.applied <= loss.kept } ?? false
         }.map(\.node)
     }
@@ -57,6 +54,7 @@ extension Engine {
             sayGoodbye(to: old)
         }
         peer.connected(as: replica, connection)
+        compareReplicas(with: peer)
         peer.mapNumber = mapNumber
         tellMap(to: peer)
         emit(.peerConnected, ["peer": "\(replica)"])
@@ -68,6 +66,7 @@ extension Engine {
     func peerClosed(_ node: NodeID, _ connection: Connection) {
         guard let peer = peer(node), peer.connection === connection else { return }
         peer.disconnected()
+        compareReplicas(with: peer)
         peer.absence = peer.absence ?? (connection.saidGoodbye ? "has stopped" : "connection lost")
         snapshotsEnd(with: connection.id, "connection lost")
         if connection.saidGoodbye { return emit(.peerLeft, ["peer": "\(node)"]) }
@@ -98,6 +97,12 @@ extension Engine {
     /// was only stalled for a moment: the other replicas agree only if they miss the leader too.
     func suspectSilentPeers() {
         for peer in peers where peer.fallsSilent(now: now) {
+            // Subscribers expect no reply, so they would notice the silence much later.
+            for client in connections.all where !client.isClosing && client.authority.operatorName == nil {
+                guard case .client = client.kind, client.authority.backupName == nil else { continue }
+                client.output.write { $0.frame(.suspicion, request: 0) { $0.id(peer.node) } }
+                markDirty(client)
+            }
             let led = groups.all.filter { $0.raft.leader?.node == peer.node }
             guard !led.isEmpty else { continue }
             let timeout = Int(peer.silence.timeout.milliseconds)
@@ -173,7 +178,9 @@ extension Engine {
         case .raft:
             while reader.left > 0 {
                 let message = try RaftMessage.decode(&reader)
-                guard message.from == replica, let group = groups[message.group] else { continue }
+                guard message.from == replica, let group = groups[message.group],
+                    group.comparison.trusts(replica.node)
+                else { continue }
                 raft(of: group) { $0.step(message, now: now, wall: wall, &$1) }
             }
         case .notice: receive(try NodeNotice.decode(body), from: replica.node, connection)
@@ -205,7 +212,7 @@ extension Engine {
             try runCopier.receive(header.type, &reader, from: replica.node, in: self)
         case .clusterMap: receive(try ClusterMap.decode(body), on: connection)
         case .nodeReport: receive(try NodeReport.decode(body), from: replica)
-        case .removal: receive(try Removal.decode(body))
+        case .removal: receive(try Removal.decode(body), from: replica.node)
         case .recallRequest: receive(try RecallRequest.decode(body), from: replica.node)
         case .recallReply: directory?.receive(try RecallPage.decode(body), in: self)
         case .goodbye: connection.saidGoodbye = true
@@ -239,17 +246,20 @@ extension Engine {
             leads: groups.all.filter { $0.isLeader }.map {
                 .init(
                     shard: $0.shard, term: $0.raft.term, commit: $0.isReady ? $0.commit : nil,
-                    canDecide: $0.clearing.map(canDecide) ?? false)
+                    canDecide: $0.clearing.map(canDecide) ?? false,
+                    hasRules: $0.isReady && now < $0.clearing?.rules.paysUntil ?? now)
             },
             hashes: groups.all.flatMap(\.stateHashes), links: peers.filter(\.isConnected).map(\.node),
             lackingRuns: groups.clearing
-                .filter { $0.missingRunRecords > 0 || $0.areMemtablesBehind || $0.group.lacksState }.map(\.shard))
+                .filter { $0.missingRunRecords > 0 || $0.areMemtablesBehind || $0.group.lacksState }.map(\.shard),
+            claims: phase == .starting ? [] : groups.all.compactMap(claim),
+            disputes: groups.all.flatMap { $0.comparison.others.compactMap(\.found) }, forks: ownForks)
     }
 
     private func send(_ notice: NodeNotice, to peer: Peer) {
         var notice = notice
         notice.echo = peer.roundTrip.echo(now: now)
-        (notice.mark, notice.receiverMark) = (diskMark, peer.mark)
+        (notice.mark, notice.receiverMark) = (diskMark(for: peer), peer.mark)
         notice.redirected = peer.redirects.lasting
         sendFrame(.notice, to: peer.node) { notice.encode(into: &$0) }
     }
@@ -268,11 +278,14 @@ extension Engine {
             leaders.learn(node, leads: lead.shard, in: lead.term)
             if before?.node != node { resendCredits(toShard: lead.shard) }
             measure(against: lead)
+            if lead.hasRules, let sentAt = notice.echo, let shard = groups[lead.shard]?.clearing, !shard.isReady {
+                shard.rules.paysUntil = sentAt + RulesWatch.absence
+            }
         }
-        if peer.heard(notice, now: now) {
-            for hash in notice.hashes { compareStates(of: hash.shard, at: hash.index) }
-        }
-        if notice.receiverMark.run != diskMark.run { checkDiskMarks() }
+        let hasNewHashes = peer.heard(notice, now: now)
+        if notice.receiverMark.run != runNumber { checkDiskMarks() }
+        compareReplicas(with: peer)
+        if hasNewHashes { for group in groups.all { compareCheckpoints(of: group) } }
     }
 
     /// The directory's replica on this node. `nil` if there is none, or if its state is lost: a lost directory must not

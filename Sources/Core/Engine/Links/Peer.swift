@@ -53,6 +53,7 @@ final class Peer {
         self.connection = connection
         if replica != self.replica { report = nil }
         self.replica = replica
+        notice = nil
         absence = nil
         hasOtherTopology = false
         silence = PeerSilence()

@@ -1,22 +1,25 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-/// The hash of a group's complete state after an entry.
+/// A hash of a group's state after an entry.
 package struct StateHash: WireStruct, Hashable {
     package var shard: ShardID
     package var index: LogIndex
+    /// See `SnapshotHead.chain`.
+    package var chain: UInt64
     package var hash: UInt64
 
-    package static let blank = StateHash(shard: .directory, index: .zero, hash: 0)
+    package static let blank = StateHash(shard: .directory, index: .zero, chain: 0, hash: 0)
     package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&shard)
         try coder.field(&index)
+        try coder.field(&chain)
         try coder.field(&hash)
     }
 }
 
 /// What a node broadcasts to all peers: which groups it leads, the version of its directory, the newest settlement
-/// windows that it has heard of, and the state hashes of its latest checkpoints. A node sends a notice with each
+/// windows that it has heard of, and what its replicas compare (`Comparison`). A node sends a notice with each
 /// heartbeat, and at once after an important change. Two times in it serve `RoundTrip`.
 ///
 /// Most of a notice is only a hint. If it is wrong, it costs time but does no harm, because only Raft decides who
@@ -29,6 +32,8 @@ struct NodeNotice: WireStruct, Equatable {
         var commit: LogIndex?
         /// Whether it would decide a payment now: see `ShardAvailability`.
         var canDecide = false
+        /// Whether it takes new payments by the rules that it has: see `RulesWatch`.
+        var hasRules = false
 
         static let blank = Leadership(shard: .directory, term: .zero)
         mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
@@ -36,6 +41,7 @@ struct NodeNotice: WireStruct, Equatable {
             try coder.field(&term)
             try coder.field(&commit)
             try coder.field(&canDecide, "notice that a leader can decide")
+            try coder.field(&hasRules, "notice that a leader has the rules")
         }
     }
 
@@ -65,6 +71,11 @@ struct NodeNotice: WireStruct, Equatable {
     /// The sender's own, and the last one that it has heard from the receiver.
     var mark = DiskMark.blank
     var receiverMark = DiskMark.blank
+    /// For each replica of the sender, in the order of the shards.
+    var claims: [HistoryClaim] = []
+    var disputes: [Dispute] = []
+    /// Those of the sender's halted replicas.
+    var forks: [ClusterMap.Fork] = []
 
     static let blank = NodeNotice(
         schema: 0, directoryVersion: .zero, windows: .first, sentAt: .zero, leads: [], hashes: [])
@@ -86,5 +97,8 @@ struct NodeNotice: WireStruct, Equatable {
         try coder.ids(&lackingRuns, countAs: UInt16.self, "shards that lack runs", atMost: Limits.maximumShards)
         try coder.field(&mark)
         try coder.field(&receiverMark)
+        try coder.list(&claims, countAs: UInt16.self, "claims", atMost: Limits.maximumShards + 1)
+        try coder.list(&disputes, countAs: UInt16.self, "disputes", atMost: Int(UInt16.max))
+        try coder.list(&forks, countAs: UInt16.self, "forks", atMost: Limits.maximumShards + 1)
     }
 }

@@ -33,7 +33,13 @@ extension Engine {
                 voters: group.raft.membership.voters,
                 applied: group.clearing?.ledger.nextOrdinal ?? Ordinal(directory?.ledger.version.rawValue ?? 0))
         }
-        send(RecoveryReply(me, map: map, replicas: replicas), to: reply)
+        var message = RecoveryReply(me, map: map, replicas: replicas)
+        // One against one, neither side has halted.
+        let undecided = groups.all.filter {
+            isForked($0) && !forks.map(\.shard).contains($0.shard) && !$0.raft.leaderIsLive
+        }
+        message.forks = forks + undecided.compactMap(\.comparison.search?.fork)
+        send(message, to: reply)
     }
 
     private func recoverUnsafely(_ shard: ShardID) {
@@ -47,7 +53,7 @@ extension Engine {
         fail(
             configuration: true,
             "the cluster was recovered without this disk (epoch \(new.epoch)), so its data contradicts the others. It "
-                + "may have lost payments: keep a copy. Then: \(Self.newDisk(for: me.node))")
+                + "may have lost payments, so \(Self.newDisk(for: me.node))")
         return false
     }
 
@@ -68,6 +74,8 @@ extension Engine {
     }
 
     func enterEpoch(_ group: Group) {
+        group.clearing?.rules = RulesWatch()
+        group.comparison.search = nil
         raft(of: group) { $0.enter(map.epoch, lostIn: map.lostIn(group.shard), &$1) }
     }
 
@@ -87,5 +95,8 @@ extension Engine {
     }
 
     /// The directory on this node, if shards may fetch its changes.
-    var servedDirectory: DirectoryLedger? { directory.flatMap { $0.ledger.epoch == map.epoch ? $0.ledger : nil } }
+    var servedDirectory: DirectoryLedger? {
+        guard let directory, directory.ledger.epoch == map.epoch, directory.group.raft.halted == nil else { return nil }
+        return directory.ledger
+    }
 }

@@ -46,26 +46,18 @@ extension Engine {
     }
 
     /// The leader repeats it, so a replica that is still at work ignores it.
-    func receive(_ removal: Removal) {
+    func receive(_ removal: Removal, from node: NodeID) {
         let (shard, head) = (removal.shard, removal.head)
         guard isRunning, let group = groups[shard], !wants(shard), !head.membership.contains(me), head.index > .zero,
             head.index >= max(group.commit, log.checkpoints(of: shard).first?.index ?? .zero), !group.isLeader,
-            group.raft.halted == nil
+            group.raft.halted == nil, group.comparison.trusts(node)
         else { return }
         // Later entries may make this replica a member again, or it may have acknowledged them. A hole may hide some.
         let agrees = log.term(of: shard, at: head.index) == head.term
         guard group.raft.lastIndex == head.index || !agrees,
             log.holes(of: shard).allSatisfy({ $0.through < head.index })
         else { return }
-        for feed in group.clearing?.feeds.all ?? [] {
-            subscriptions.leave(feed, "this replica was removed: try another one", in: self)
-        }
-        guard isAtRest(group) else { return }
-        refusePostponed(group)
-        groups.remove(group)
-        backfill.forget(shard)
-        logReads = logReads.filter { $0.value.group !== group }
-        runs.stop(shard)
+        guard retire(group) else { return }
         var state = group.raft.hardState
         if head.term > state.term { state = HardState(term: head.term, vote: nil, commit: state.commit) }
         // An unsafe recovery may have lost what is committed here. Without the hint, the new start drops these entries.
@@ -75,9 +67,28 @@ extension Engine {
         if log.lastIndex(of: shard) > head.index {
             log.appendTruncate(shard: shard, from: head.index.next, term: state.term)
         }
+        discardState(of: shard, through: head)
+        emit(.replicaRemoved, of: shard, ["index": "\(head.index)"])
+    }
+
+    /// Puts a replica to sleep. Returns `false` if it is still at work.
+    func retire(_ group: Group) -> Bool {
+        for feed in group.clearing?.feeds.all ?? [] {
+            subscriptions.leave(feed, "this replica was removed: try another one", in: self)
+        }
+        guard isAtRest(group) else { return false }
+        refusePostponed(group)
+        groups.remove(group)
+        backfill.forget(group.shard)
+        logReads = logReads.filter { $0.value.group !== group }
+        runs.stop(group.shard)
+        return true
+    }
+
+    /// Starts the log of a sleeping replica after a committed entry, and then deletes its checkpoints and runs.
+    func discardState(of shard: ShardID, through head: SnapshotHead) {
         let begins = log.appendLogStart(shard: shard, index: head.index, term: head.term, membership: head.membership)
         removals.append((shard, begins))
-        emit(.replicaRemoved, of: shard, ["index": "\(head.index)"])
     }
 
     /// Whether no work of this node refers to the replica's state or files.

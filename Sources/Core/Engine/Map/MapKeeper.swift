@@ -24,6 +24,19 @@ final class MapKeeper {
         save(in: engine)
     }
 
+    /// Writes the file again if it is damaged or missing.
+    func scrub(in engine: Engine) {
+        guard files.isIdle else { return }
+        let bytes = MapFile(current).encoded
+        files.perform(.close(.map)) { _ in }
+        files.perform(.read(.map, offset: 0, count: bytes.count)) { [unowned self, unowned engine] result in
+            if case .bytes(let found) = result, found == Slab(bytes) { return }
+            files.replace(.map, through: .mapTemporary, with: bytes) { [unowned engine] error in
+                if let error { engine.emit(.mapNotWritten, ["error": "\(error)"]) }
+            }
+        }
+    }
+
     /// Also call it regularly, because a write may have failed.
     func save(in engine: Engine) {
         guard newest.number > current.number, files.isIdle, engine.now >= retryAt else { return }
@@ -67,7 +80,10 @@ extension Engine {
             peerClosed(peer.node, connection)
         }
         peers = nodes.map { peer($0) ?? Peer(node: $0, now: now) }
-        for group in groups.all { group.follow(map.wanted(group.shard)) }
+        for group in groups.all {
+            group.follow(map.wanted(group.shard))
+            haltIfForked(group)
+        }
         moves.hurry()
     }
 

@@ -40,7 +40,12 @@ final class MapPlanning {
     func plan(in engine: Engine) {
         guard mayPropose(in: engine), let since = engine.directory?.group.leaderSince else { return }
         let balancesLeaders = engine.now - max(since, leadersBalancedAt) >= Self.leaderInterval
-        let map = engine.maps.newest
+        var map = engine.maps.newest
+        if case let forks = engine.forks, forks != map.forks {
+            (map.number, map.forks) = (map.number + 1, forks)
+            if propose(map, in: engine) { engine.emit(.mapPlanned, ["change": "record a fork"]) }
+            return
+        }
         guard balancesLeaders || map.wantsRebalance || !map.leaving.isEmpty || !engine.deadNodes.isEmpty else { return }
         if balancesLeaders { leadersBalancedAt = engine.now }
         guard let change = Planner(engine.census).next(balancesLeaders: balancesLeaders),

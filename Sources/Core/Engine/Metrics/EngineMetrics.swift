@@ -167,7 +167,17 @@ extension Engine {
                 \.metrics.backfilledEntries),
             Meter(
                 "suanpan_state_hash_mismatches_total",
-                "Checkpoints whose state differed from another node's. It must be 0.", \.metrics.stateHashMismatches),
+                "How often the entries or the state of a replica differed from another node's. It must be 0.",
+                \.metrics.stateHashMismatches),
+            Meter(
+                "suanpan_fork_index", "The first entry in which a halted replica differs from its shard's quorum.",
+                by: ["shard", "halted"]
+            ) { engine, page in
+                for fork in engine.forks { page.add(fork.index.rawValue, "\(fork.shard)", "\(fork.replica.node)") }
+            },
+            Meter("suanpan_scrub_age_seconds", "Time since the scrubber's last whole pass, or since the start.") {
+                ($0.now - $0.scrubber.finishedAt).milliseconds / 1_000
+            },
 
             // Runs
             Meter("suanpan_run_page_reads_total", "Pages of runs read for look-ups.", \.metrics.pageReads),

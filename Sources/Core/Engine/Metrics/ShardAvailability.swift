@@ -14,7 +14,7 @@ struct ShardAvailability {
     /// The last notice of a leader that could decide, or the start of this replica.
     private var last: (term: Term?, at: MonotonicTime)?
     private var (availableNanoseconds, unavailableNanoseconds): (UInt64, UInt64) = (0, 0)
-    private var delayedAt: MonotonicTime?
+    private(set) var delayedAt: MonotonicTime?
     /// The records that this replica has refused as the leader, although nothing was wrong with them.
     private(set) var refused: UInt64 = 0
     /// The payments that it has rejected as timed out or offline, in the aftermath of a delay.
@@ -75,7 +75,7 @@ extension Engine {
     func canDecide(_ shard: ClearingShard) -> Bool {
         let group = shard.group
         guard group.isReady, !isDiskFull, !shard.areRunsBehind, !shard.ledger.openDays.isEmpty,
-            group.mayStamp(in: self), stall(of: group) < .milliseconds(500)
+            now < shard.rules.paysUntil, group.mayStamp(in: self), stall(of: group) < .milliseconds(500)
         else { return false }
         return Quorum.outcome(of: group.raft.membership) { voter in
             voter.node == me.node || peer(voter.node)?.heardAt.map { now - $0 < ShardAvailability.longestGap } == true
@@ -87,16 +87,25 @@ extension Engine {
         now - ((group.isReady ? group.clearing?.proposed.first?.entry.closedAt : group.leaderSince) ?? now)
     }
 
-    /// Notes the followers that keep their subscribers waiting: they lag, or have just fallen silent. Subscribers leave
-    /// a silent node after 3 s. Runs once a second.
-    func watchFollowerDelays() {
+    /// Notes what keeps authorisations waiting: a leader that is stalled, or a follower that lags or has just fallen
+    /// silent. Runs at every heartbeat.
+    func watchDelays() {
         for shard in groups.clearing where shard.isReady {
-            let isDelayed = shard.group.raft.followerStatus.contains { follower in
-                guard follower.isVoter, let heard = peer(follower.replica.node)?.heardAt, now - heard < .seconds(3)
-                else { return false }
-                return now - heard > ShardAvailability.longestGap || follower.lag > Limits.maximumInflightEntries
+            var isDelayed = false
+            for (position, other) in shard.group.comparison.others.enumerated() {
+                guard let heard = peer(other.node)?.heardAt else { continue }
+                if now - heard <= ShardAvailability.longestGap,
+                    shard.group.applied - other.claim.applied.index <= 2 * Limits.maximumInflightEntries
+                {
+                    shard.group.comparison.others[position].promptAt = now
+                } else if let promptAt = other.promptAt, now - promptAt < .seconds(2) {
+                    // After this time, its subscribers have left.
+                    isDelayed = true
+                }
             }
-            if isDelayed { shard.availability.noteDelay(now: now) }
+            if isDelayed || stall(of: shard.group) > ShardAvailability.longestGap {
+                shard.availability.noteDelay(now: now)
+            }
         }
     }
 }

@@ -160,7 +160,7 @@ final class DuplicateCheck {
         let group = read.check.shard.group
         var left = read.peers ?? group.memberNodes
         while let node = left.popLast() {
-            guard engine.peer(node)?.isConnected ?? false else { continue }
+            guard group.comparison.trusts(node) else { continue }
             let token = engine.token()
             read.peers = left
             read.pending = (node, engine.now)

@@ -62,6 +62,7 @@ extension Engine {
         for group in groups.all {
             guard let hole = log.holes(of: group.shard).first else { continue }
             let reachable = reachableMembers(of: group)
+            if group.memberNodes == [me.node], hole.through <= group.applied { pass(hole, group) }
             guard !reachable.isEmpty else { continue }
             requestRepair(of: group, hole, of: reachable[Int(random.below(UInt64(reachable.count)))])
         }
@@ -129,6 +130,8 @@ extension Engine {
 
     func receive(_ reply: RepairReply, from node: NodeID) {
         guard let group = groups[reply.shard] else { return }
+        guard group.comparison.trusts(node) else { return continueSearch(with: reply, from: node, group) }
+        guard group.raft.halted == nil else { return }
         // An entry with a later term than this replica knows may contradict the leader that this replica still follows.
         // The replica ignores the entry for now, and requests it again later.
         let entries = reply.entries.filter { $0.term <= group.raft.term }

@@ -41,7 +41,7 @@ extension Engine {
         runCopier.goOn(in: self)
         for shard in groups.clearing { updateRuns(of: shard) }
         pageReads.tick(in: self)
-        runs.tick(now: now, random: &random)
+        runs.tick(now: now)
         let applied = Int(metrics.appliedRecords - runWork.appliedRecords)
         runWork = (min(runWork.items, 0) + Self.itemsPerTick + Self.itemsPerRecord * applied, metrics.appliedRecords)
         stepRuns()

@@ -53,15 +53,13 @@ extension Engine {
     /// Starts the log after a checkpoint that includes the hole, as recovery would do. No peer has the missing entries,
     /// and without this step the replica could never lead again. If another node turns out to have the entries, the
     /// backfill fetches them later (Backfill.swift).
-    private func pass(_ hole: IndexRange, _ group: Group) {
+    func pass(_ hole: IndexRange, _ group: Group) {
         // The log may already have a new start after the hole, which is not durable yet.
         guard isLogBegun(of: group), !group.lacksState, hole.through >= group.raft.firstIndex else { return }
         guard let checkpoint = checkpoint(covering: hole.through, of: group) else { return takeCheckpoint(group) }
         emit(.damageSkipped, of: group.shard, ["hole": "\(hole)", "checkpoint": "\(checkpoint.index)"])
         group.resumeApply()
-        beginLog(
-            of: group,
-            behind: SnapshotHead(index: checkpoint.index, term: checkpoint.term, membership: checkpoint.membership))
+        beginLog(of: group, behind: checkpoint.head)
     }
 
     /// The oldest checkpoint that includes an entry, because newer checkpoints may turn out to be damaged. It must agree

@@ -51,7 +51,9 @@ final class SnapshotReceiver {
         _ chunk: SnapshotChunk, _ bytes: UnsafeRawBufferPointer, from replica: ReplicaID, _ connection: ConnectionID,
         in engine: Engine
     ) {
-        guard let group = engine.groups[chunk.shard] else { return respond(chunk, .refused, replica, in: engine) }
+        guard let group = engine.groups[chunk.shard],
+            !group.comparison.disputes.contains(where: { $0.node == replica.node })
+        else { return respond(chunk, .refused, replica, in: engine) }
         guard wants(chunk.head, group, in: engine) else {
             // This replica has overtaken the snapshot. The transfer ends now, so that another transfer can start.
             if let transfer, transfer.content.first.id == chunk.id, !transfer.isReceived {
@@ -121,8 +123,7 @@ final class SnapshotReceiver {
         guard wants(current.head, group, in: engine) else { return dropOvertaken(in: engine) }
         transfer!.isFinishing = true
         group.isCheckpointing = true
-        engine.log.finishSnapshot(
-            term: current.head.term, membership: current.head.membership, ops: &engine.effects.disk)
+        engine.log.finishSnapshot(at: current.head, ops: &engine.effects.disk)
     }
 
     /// A checkpoint is durable. If it is the snapshot, the group uses the snapshot's state from now on.

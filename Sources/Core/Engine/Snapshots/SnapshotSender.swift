@@ -68,6 +68,9 @@ final class SnapshotSender {
         guard let chosen = (isUnhurried ? usable.last { $0.index > applied } : nil) ?? usable.first else {
             return engine.takeCheckpoint(group)
         }
+        // A copy of a disputed state would count as a second opinion, and outvote the replica that is right.
+        let isDisputed = group.comparison.disputes.contains { $0.dispute?.subject != .entries }
+        guard !isDisputed || chosen.index <= engine.confirmed(in: group) else { return }
         transfer = Transfer(
             shard: group.shard, follower: follower, connection: connection.id, id: engine.random.next(),
             index: chosen.index, reaching: reaching, heardAt: engine.now)
@@ -122,7 +125,7 @@ final class SnapshotSender {
         }
         let head = SnapshotChunk(
             shard: current.shard, id: current.id,
-            head: SnapshotHead(index: content.info.index, term: content.info.term, membership: content.info.membership),
+            head: content.info.head,
             stateBytes: content.stateBytes, indexBytes: content.totalBytes - content.stateBytes,
             checksum: piece.checksum, offset: current.sent)
         engine.sendFrame(.snapshotChunk, to: current.follower.node) {

@@ -132,12 +132,33 @@ final class ShardFeeds {
         _ payment: Instruction, _ ordinal: Ordinal, _ state: Feed.State, _ audiences: Audiences,
         concerned: FeedFilter = .all
     ) {
-        found.removeAll(keepingCapacity: true)
-        find(concerned, ordinal, state, Audiences.everybody)
+        Self.find(payment, ordinal, state, audiences, concerned, in: byAudience, found: &found)
+    }
+
+    /// It is static, so that exclusive access to the arrays is checked once for a payment.
+    private static func find(
+        _ payment: Instruction, _ ordinal: Ordinal, _ state: Feed.State, _ audiences: Audiences,
+        _ concerned: FeedFilter, in byAudience: [[Feed]], found: inout [(feed: Feed, events: FeedFilter)]
+    ) {
+        func find(_ events: FeedFilter, _ audience: Int) {
+            guard audience < byAudience.count else { return }
+            for feed in byAudience[audience] {
+                let wanted = feed.filter.intersection(events)
+                guard !wanted.isEmpty, feed.state == state, feed.next <= ordinal else { continue }
+                if let known = found.firstIndex(where: { $0.feed === feed }) {
+                    found[known].events.formUnion(wanted)
+                } else {
+                    found.append((feed, wanted))
+                }
+            }
+        }
         func findAudiences(of participant: ParticipantID, _ events: FeedFilter) {
             let events = events.intersection(concerned)
-            if !events.isEmpty { audiences.forEach(with: participant) { find(events, ordinal, state, $0) } }
+            if !events.isEmpty { audiences.forEach(with: participant) { find(events, $0) } }
         }
+        // `removeAll` would look up the type of the elements.
+        while !found.isEmpty { found.removeLast() }
+        find(concerned, Audiences.everybody)
         let ofDebtor: FeedFilter = [.debits, .reservations]
         findAudiences(
             of: payment.id.debtor,
@@ -146,19 +167,6 @@ final class ShardFeeds {
             of: payment.creditor,
             payment.authorisedBy == .creditor ? [.credits, .authorisations] : .credits)
         findAudiences(of: payment.id.instructing, .instructed)
-    }
-
-    private func find(_ events: FeedFilter, _ ordinal: Ordinal, _ state: Feed.State, _ audience: Int) {
-        guard audience < byAudience.count else { return }
-        for feed in byAudience[audience] where feed.state == state && feed.next <= ordinal {
-            let wanted = feed.filter.intersection(events)
-            guard !wanted.isEmpty else { continue }
-            if let known = found.firstIndex(where: { $0.feed === feed }) {
-                found[known].events.formUnion(wanted)
-            } else {
-                found.append((feed, wanted))
-            }
-        }
     }
 
     // MARK: The newest entries during a read

@@ -130,7 +130,7 @@ final class Subscriptions {
 
     // MARK: Replicas that are cut off
 
-    /// Whether this replica learns what is committed, so that it can notify subscribers.
+    /// Whether this replica learns soon what is committed, so that it can notify subscribers.
     private func hearsCommits(_ shard: ClearingShard, in engine: Engine) -> Bool {
         let group = shard.group
         guard !group.lacksState, group.raft.halted == nil, group.stuckSince == nil else { return false }
@@ -144,14 +144,18 @@ final class Subscriptions {
         let quorum = Quorum.outcome(of: group.raft.membership) {
             $0.node == engine.me.node || isRecent(engine.peer($0.node)?.heardAt)
         }
-        return quorum == .won && (group.isLeader || isRecent(group.raft.leaderHeardAt))
+        let keepsUp =
+            isRecent(group.raft.leaderHeardAt) && group.catchUp.isPrompt(applied: group.applied, now: engine.now)
+        return quorum == .won && (group.isLeader || keepsUp)
     }
 
     /// Runs at every heartbeat.
     func watch(in engine: Engine) {
         guard engine.linkWatch.maySuspect(engine.now) else { return }
         for shard in engine.groups.clearing where !shard.feeds.isEmpty && !hearsCommits(shard, in: engine) {
-            for feed in shard.feeds.all { leave(feed, "this replica has no leader: try another one", in: engine) }
+            for feed in shard.feeds.all {
+                leave(feed, "this replica does not keep up with a leader: try another one", in: engine)
+            }
         }
     }
 

@@ -152,6 +152,7 @@ extension ShardLedger {
                 party.pointee.nextProbe = time + Limits.offlineProbeInterval
             }
         case .accept, .reject:
+            newestResponded.raise(to: reservation.ordinal)
             if outcome == .debtorTimeout || outcome == .creditorTimeout { break }
             (party.pointee.lastResponse, party.pointee.nextProbe) = (ordinal, 0)
         default: break
@@ -194,6 +195,11 @@ extension ShardLedger {
         guard reservation.instructing != reservation.debtor else { return }
         reservedSums.subtract(reservation.record.amount, holder: reservation.instructing, debtor: reservation.debtor)
     }
+}
+
+extension Ordinal {
+    /// One access to a property of a class, where `max` would need two.
+    fileprivate mutating func raise(to other: Ordinal) { if other > self { self = other } }
 }
 
 extension Reservation {

@@ -8,6 +8,7 @@ struct CheckpointHeader {
     static let bytes = 4_096
     static let maximumSections = 8
     static let membershipOffset = 256
+    private static let chainOffset = bytes - 12
 
     struct Section {
         var offset: UInt64
@@ -49,7 +50,8 @@ struct CheckpointHeader {
         }
         writer.zeros(Self.membershipOffset - writer.count)
         membership.bytes.withUnsafeBytes { writer.raw($0) }
-        writer.zeros(Self.bytes - 4 - writer.count)
+        writer.zeros(Self.chainOffset - writer.count)
+        writer.u64(info.chain)
         writer.u32(writer.checksum(from: 0))
         return Slab(writer.bytes)
     }
@@ -73,14 +75,14 @@ extension CheckpointHeader {
         else { return nil }
         let count = Int(Layout.load(bytes, 56, UInt32.self))
         let membershipLength = Int(Layout.load(bytes, 60, UInt32.self))
-        guard count <= Self.maximumSections, membershipLength <= Self.bytes - 4 - Self.membershipOffset else {
+        guard count <= Self.maximumSections, membershipLength <= Self.chainOffset - Self.membershipOffset else {
             return nil
         }
         var reader = WireReader(Layout.slice(bytes, Self.membershipOffset, membershipLength))
         guard let membership = try? Membership(decoding: &reader) else { return nil }
         info = CheckpointInfo(
             shard: shard, index: index, term: Layout.id(bytes, 40), membership: membership,
-            isSnapshot: Layout.load(bytes, 48, UInt64.self) & 1 == 1)
+            isSnapshot: Layout.load(bytes, 48, UInt64.self) & 1 == 1, chain: Layout.load(bytes, Self.chainOffset))
         sections = stride(from: 64, to: 64 + 24 * count, by: 24).map { at in
             Section(
                 offset: Layout.load(bytes, at), length: Layout.load(bytes, at + 8),

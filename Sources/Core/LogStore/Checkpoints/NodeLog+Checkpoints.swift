@@ -30,15 +30,13 @@ extension NodeLog {
     /// `.checkpointDurable` or `.checkpointFailed`.
     ///
     /// Afterwards the log keeps the two newest checkpoints, and those that `keepCheckpoints` has named.
-    /// - Precondition: no other checkpoint of this shard is being written. `index` is above the newest checkpoint, and
-    ///   all entries up to `index` are committed.
+    /// - Precondition: no other checkpoint of this shard is being written. `head` is above the newest checkpoint, and
+    ///   all entries up to it are committed.
     package mutating func writeCheckpoint(
-        shard: ShardID, index: LogIndex, term: Term, membership: Membership, content: CheckpointContent,
-        ops: inout [DiskOperation]
+        shard: ShardID, at head: SnapshotHead, content: CheckpointContent, ops: inout [DiskOperation]
     ) {
         defer { disk.drain(to: &ops) }
-        logs[slot(shard)].checkpoints.write(
-            index: index, term: term, membership: membership, content: content, &disk)
+        logs[slot(shard)].checkpoints.write(content, at: head, &disk)
     }
 
     /// Keeps the last checkpoint before each of these entries, in place of those that were kept so far. Returns the
@@ -126,11 +124,11 @@ extension NodeLog {
     /// Turns the complete snapshot into a checkpoint. Ends with the event `.checkpointDurable` or
     /// `.checkpointFailed`.
     /// - Precondition: as for `writeCheckpoint`.
-    package mutating func finishSnapshot(term: Term, membership: Membership, ops: inout [DiskOperation]) {
+    package mutating func finishSnapshot(at head: SnapshotHead, ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         guard let snapshot, snapshot.isWhole else { preconditionFailure("the end of no snapshot, or of a part") }
         self.snapshot = nil
-        logs[slot(snapshot.shard)].checkpoints.complete(snapshot, term: term, membership: membership, &disk)
+        logs[slot(snapshot.shard)].checkpoints.complete(snapshot, at: head, &disk)
     }
 
     /// Gives up the unfinished snapshot, and removes its file.

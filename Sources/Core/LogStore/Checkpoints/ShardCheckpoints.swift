@@ -62,12 +62,14 @@ struct ShardCheckpoints {
         disk.emit(.write(file, offset: 0, [header.encoded(cluster: cluster)]), .background, .checkpointStep(shard))
     }
 
-    mutating func write(
-        index: LogIndex, term: Term, membership: Membership, content: CheckpointContent,
-        _ disk: inout DiskRequests
-    ) {
-        let info = CheckpointInfo(
-            shard: shard, index: index, term: term, membership: membership, isSnapshot: false)
+    private func info(at head: SnapshotHead, isSnapshot: Bool) -> CheckpointInfo {
+        CheckpointInfo(
+            shard: shard, index: head.index, term: head.term, membership: head.membership, isSnapshot: isSnapshot,
+            chain: head.chain)
+    }
+
+    mutating func write(_ content: CheckpointContent, at head: SnapshotHead, _ disk: inout DiskRequests) {
+        let info = info(at: head, isSnapshot: false)
         let file = FileName.checkpointTemporary(shard)
         let header = CheckpointHeader(info: info, content: content.sections)
         disk.emit(.open(file, create: true), .background, .checkpointStep(shard))
@@ -84,11 +86,8 @@ struct ShardCheckpoints {
     }
 
     /// Turns a whole snapshot into a checkpoint.
-    mutating func complete(
-        _ snapshot: IncomingSnapshot, term: Term, membership: Membership, _ disk: inout DiskRequests
-    ) {
-        let info = CheckpointInfo(
-            shard: shard, index: snapshot.index, term: term, membership: membership, isSnapshot: true)
+    mutating func complete(_ snapshot: IncomingSnapshot, at head: SnapshotHead, _ disk: inout DiskRequests) {
+        let info = info(at: head, isSnapshot: true)
         begin(CheckpointHeader(info: info, sections: snapshot.sections), in: snapshot.file, &disk)
         disk.emit(.sync(snapshot.file), .background, .checkpointWritten(shard))
     }

@@ -8,9 +8,22 @@ package struct SnapshotHead: Equatable, Sendable {
     package var term: Term
     /// The membership after the entry at `index`.
     package var membership: Membership
+    /// A hash over the terms and checksums of all entries up to `index`. Two histories have different chains, also if
+    /// their terms are the same (docs/reference/log.md, "Checkpoint").
+    package var chain: UInt64
 
-    package init(index: LogIndex, term: Term, membership: Membership) {
-        (self.index, self.term, self.membership) = (index, term, membership)
+    package init(index: LogIndex, term: Term, membership: Membership, chain: UInt64 = 0) {
+        (self.index, self.term, self.membership, self.chain) = (index, term, membership, chain)
+    }
+
+    /// Moves index, term and chain past the next entry.
+    package mutating func pass(_ entry: RaftEntry) {
+        func mixed(_ hash: UInt64, _ word: UInt64) -> UInt64 {
+            let product = (hash ^ word) &* 0x9E37_79B9_7F4A_7C15
+            return product ^ product >> 32
+        }
+        (index, term) = (entry.index, entry.term)
+        chain = mixed(mixed(chain, entry.term.rawValue), UInt64(entry.payload.checksum))
     }
 }
 
@@ -54,6 +67,7 @@ package struct SnapshotChunk: WireStruct {
         try coder.field(&indexBytes)
         try coder.field(&offset)
         try coder.field(&head.membership)
+        try coder.field(&head.chain)
         try coder.check(
             head.index > .zero && stateBytes > 0 && stateBytes <= Self.maximumBytes
                 && indexBytes <= Self.maximumBytes, "snapshot size", stateBytes)

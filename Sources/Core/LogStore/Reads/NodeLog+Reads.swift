@@ -133,7 +133,7 @@ extension NodeLog {
                 // The entry was truncated during the read, and perhaps replaced.
                 if ref.index > tail.start.index, tail.term(at: ref.index) != ref.term { break reading }
                 guard let payload = Self.payload(ref, part), payload.checksum == ref.checksum else {
-                    if job.refusal == nil { found(damaged: ref, job, &events) }
+                    if job.refusal == nil { found(damaged: ref, of: job.request.shard, in: job.segment, &events) }
                     failure = job.refusal.map { .disk($0) } ?? .damaged
                     break reading
                 }
@@ -154,14 +154,13 @@ extension NodeLog {
     }
 
     /// Makes a hole of an entry that cannot be read back.
-    private mutating func found(damaged ref: EntryRef, _ job: ReadJob, _ events: inout [LogEvent]) {
-        let shard = job.request.shard
+    mutating func found(damaged ref: EntryRef, of shard: ShardID, in segment: UInt64, _ events: inout [LogEvent]) {
         let slot = slot(shard)
-        if logs[slot].index.find(ref.index)?.segment == job.segment {
+        if logs[slot].index.find(ref.index)?.segment == segment {
             logs[slot].lose(IndexRange(from: ref.index, through: ref.index))
         }
         events.append(
-            .damaged(shard, from: ref.index, through: ref.index, file: .segment(job.segment), offset: Int(ref.offset)))
+            .damaged(shard, from: ref.index, through: ref.index, file: .segment(segment), offset: Int(ref.offset)))
     }
 
     // MARK: - Payments
@@ -202,7 +201,7 @@ extension NodeLog {
             for read in readers { start(read, &events) }
             return
         }
-        if job.refusal == nil { found(damaged: ref, job, &events) }
+        if job.refusal == nil { found(damaged: ref, of: job.request.shard, in: job.segment, &events) }
         let failure = job.refusal.map { ReadFailure.disk($0) } ?? .damaged
         for read in readers { events.append(.readFailed(token: read.token, failure)) }
     }

@@ -1,8 +1,40 @@
 import SuanpanClearingModel
+import SuanpanRaft
 import SuanpanWire
+
+/// What the header of an entry's record says.
+package enum EntryLookUp: Equatable, Sendable {
+    case found(Term, checksum: UInt32)
+    /// The log is reading the table with the header. Ask again later.
+    case loading
+    case notFound
+}
 
 /// Reads that wait for the table of an older segment, or for a search in it.
 extension NodeLog {
+    /// Looks an entry up without reading its payload.
+    package mutating func lookUp(_ index: LogIndex, of shard: ShardID, ops: inout [DiskOperation]) -> EntryLookUp {
+        if let entry = staged.entries(of: shard, from: index, maxBytes: 0)?.first {
+            return .found(entry.term, checksum: entry.payload.checksum)
+        }
+        let slot = slot(shard)
+        guard let extent = logs[slot].index.find(index) else { return .notFound }
+        guard let table = segments.use(extent.segment) else {
+            loadTable(of: extent.segment)
+            disk.drain(to: &ops)
+            return .loading
+        }
+        // A staged record may have replaced the entry.
+        guard let ref = table.find(slot: slot, index: index), logs[slot].tail.term(at: index) ?? ref.term == ref.term
+        else { return .notFound }
+        return .found(ref.term, checksum: ref.checksum)
+    }
+
+    private mutating func loadTable(of segment: UInt64) {
+        guard reads.beginsLoading(LogAddress(segment: segment, offset: 0)) else { return }
+        readRows(of: segment, .table(segment: segment))
+    }
+
     /// The table of an extent's segment, if the cache or the read has it.
     mutating func table(of extent: Extent, for read: ReadRequest) -> SegmentTable? {
         segments.use(extent.segment) ?? read.tables[extent.segment]
@@ -10,9 +42,8 @@ extension NodeLog {
 
     /// Keeps a read until the segment's table is in memory. The first waiting read starts the loading of the table.
     mutating func wait(_ read: ReadRequest, for segment: UInt64) {
-        if reads.wait(read, for: LogAddress(segment: segment, offset: 0)) {
-            readRows(of: segment, .table(segment: segment))
-        }
+        loadTable(of: segment)
+        _ = reads.wait(read, for: LogAddress(segment: segment, offset: 0))
     }
 
     private mutating func readRows(_ rows: Range<Int>? = nil, of segment: UInt64, _ waiter: DiskRequests.Waiter) {
@@ -79,7 +110,11 @@ extension NodeLog {
         for read in reads.stopWaiting(for: LogAddress(segment: segment, offset: 0)) {
             events.append(.readFailed(token: read.token, failure))
         }
-        guard failure == .damaged, let info = segments.info(of: segment) else { return }
+        if failure == .damaged { loseTable(of: segment, &events) }
+    }
+
+    mutating func loseTable(of segment: UInt64, _ events: inout [LogEvent]) {
+        guard let info = segments.info(of: segment) else { return }
         dropSummary(of: info)
         loseEntries(of: segment, at: info.size - TableFooter.size, &events)
     }

@@ -77,8 +77,15 @@ struct ReadsInFlight {
     /// Keeps a read until the entry or table is in memory. Returns whether this is the first read that waits for it. In
     /// this case the caller must load it.
     mutating func wait(_ read: ReadRequest, for address: LogAddress) -> Bool {
-        waiting[address, default: []].append(read)
-        return waiting[address]?.count == 1
+        defer { waiting[address]?.append(read) }
+        return beginsLoading(address)
+    }
+
+    /// The same, if nobody needs an event when it is in memory.
+    mutating func beginsLoading(_ address: LogAddress) -> Bool {
+        guard waiting[address] == nil else { return false }
+        waiting[address] = []
+        return true
     }
 
     mutating func stopWaiting(for address: LogAddress) -> [ReadRequest] { waiting.removeValue(forKey: address) ?? [] }

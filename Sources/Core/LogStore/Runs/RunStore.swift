@@ -12,29 +12,25 @@ import SuanpanWire
 ///  a peer's name ──▶ RunRepair ◀┘
 /// ```
 package final class RunStore {
-    /// Tests use smaller ones. All replicas of a shard need the same, but for the scrubber's.
+    /// Tests use smaller ones. All replicas of a shard need the same.
     package struct Options: Hashable, Sendable {
         package var fanIn = Limits.runFanIn
         package var levels = Limits.runLevels
         package var filterBits = Limits.filterBits
         package var memtableWeight = Limits.memtableWeight
-        package var scrubPeriod = Limits.scrubPeriod
         package init() {}
     }
 
     private static let filterReads = 8
-    /// The scrubber reads so many blocks at a time, and at least this often.
-    private static let (scrubBlocks, longestScrubPause) = (64, MonotonicTime.Span.seconds(10))
     private static let filterCheckPause = MonotonicTime.Span.milliseconds(20)
 
-    private let disk: RunDisk
+    let disk: RunDisk
     private let options: Options
     /// Two for each shard.
-    private let sets: [RunSet]
+    let sets: [RunSet]
     private let slots: ShardSlots
     private var nextSet = 0
     private var filterReadCount = 0
-    private var scrub: (run: Run?, block: Int, due: MonotonicTime?) = (nil, 0, MonotonicTime(0))
     private var filterCheck = (position: 0, due: MonotonicTime(0))
     /// The repair that is in progress.
     package private(set) var repair: RunRepair?
@@ -151,12 +147,11 @@ package final class RunStore {
         return done
     }
 
-    /// Loads filters, checks those in memory, and scrubs the files. Call it in every tick.
-    package func tick(now: MonotonicTime, random: inout SeededRandom) {
+    /// Loads filters, and checks those in memory. Call it in every tick.
+    package func tick(now: MonotonicTime) {
         loadFilters()
         disk.filterMemory.giveBack(pieces: 32)
         if now >= filterCheck.due { checkFilter(now: now) }
-        if now >= scrub.due ?? MonotonicTime(.max) { scrubOn(now: now, &random) }
     }
 
     private func loadFilters() {
@@ -194,26 +189,6 @@ package final class RunStore {
             }
         }
         filterCheck = (0, now + .seconds(1))
-    }
-
-    /// Reads the next blocks. The first run is a random one, so that restarts do not keep any run from being read.
-    private func scrubOn(now: MonotonicTime, _ random: inout SeededRandom) {
-        let runs = sets.flatMap(\.sound)
-        scrub.due = now + min(Self.longestScrubPause, options.scrubPeriod)
-        guard !runs.isEmpty else { return }
-        var position = runs.firstIndex { $0 === scrub.run }
-        if position == nil || scrub.block >= scrub.run?.header?.blocks ?? 0 {
-            position = position.map { ($0 + 1) % runs.count } ?? Int(random.below(UInt64(runs.count)))
-            (scrub.run, scrub.block) = (runs[position!], 0)
-        }
-        guard let run = scrub.run, let header = run.header else { return }
-        let blocks = (scrub.block..<header.blocks).prefix(Self.scrubBlocks)
-        let reads = runs.reduce(0) { $0 + (($1.header?.blocks ?? 0) + Self.scrubBlocks - 1) / Self.scrubBlocks }
-        let pause = MonotonicTime.Span(nanoseconds: options.scrubPeriod.nanoseconds / UInt64(reads))
-        (scrub.block, scrub.due) = (blocks.upperBound, nil)
-        // A file that stays open can be read after somebody has removed it.
-        if blocks.lowerBound == 0 { disk.perform(.close(.run(run.name))) }
-        disk.read(blocks, of: run, .runs) { [unowned self] _ in scrub.due = now + min(pause, Self.longestScrubPause) }
     }
 
     // MARK: Repairs

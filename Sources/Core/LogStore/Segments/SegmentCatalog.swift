@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanWire
 
 /// What the log knows about a segment without reading its table.
 struct SegmentInfo {
@@ -94,15 +95,21 @@ struct SegmentCatalog {
         return tables[segment]
     }
 
-    /// - Returns: whether the table is undamaged. If so, the table is in memory now.
-    mutating func keepTable(of segment: UInt64, _ body: DiskCompletion.Result) -> Bool {
-        guard case .bytes(let slab) = body, slab.checksum == info(of: segment)?.footer?.tableChecksum,
+    /// Decodes the table of a sealed segment; `nil` = it is damaged.
+    func table(of segment: UInt64, in slab: Slab) -> SegmentTable? {
+        guard slab.checksum == info(of: segment)?.footer?.tableChecksum,
             let records = SegmentTable.records(in: slab.bytes)
-        else { return false }
+        else { return nil }
         let table = SegmentTable(shardCount: slots.count)
         for record in records {
             if !record.isUnreadable, let slot = slots[record.shard] { table.add(record, slot: slot) }
         }
+        return table
+    }
+
+    /// - Returns: whether the table is undamaged. If so, the table is in memory now.
+    mutating func keepTable(of segment: UInt64, _ body: DiskCompletion.Result) -> Bool {
+        guard case .bytes(let slab) = body, let table = table(of: segment, in: slab) else { return false }
         tables[segment] = table
         loaded.append(segment)
         if loaded.count > options.loadedTables {

@@ -4,7 +4,7 @@ import SuanpanFileFormats
 /// The entries of one segment, sorted by shard and index. Reads use this table to find an entry.
 final class SegmentTable {
     /// The entries of each shard, in ascending order of their indexes.
-    private var refs: [[EntryRef]]
+    private(set) var refs: [[EntryRef]]
 
     init(shardCount: Int) { refs = Array(repeating: [], count: shardCount) }
 

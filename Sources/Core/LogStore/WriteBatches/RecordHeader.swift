@@ -119,13 +119,9 @@ extension HardState {
 
 extension Fence {
     /// The conditions that the log keeps over restarts, as the `detail` of a hard state record.
-    var savedBits: UInt8 { (contains(.noVote) ? 1 : 0) | (contains(.quarantined) ? 2 : 0) }
+    var savedBits: UInt8 { contains(.noVote) ? 1 : 0 }
 
-    init(savedBits: UInt8) {
-        self = []
-        if savedBits & 1 != 0 { insert(.noVote) }
-        if savedBits & 2 != 0 { insert(.quarantined) }
-    }
+    init(savedBits: UInt8) { self = savedBits & 1 != 0 ? .noVote : [] }
 }
 
 /// The position of an entry in a segment. It contains the fields of the record header that a read needs.

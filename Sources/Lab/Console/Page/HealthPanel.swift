@@ -47,23 +47,18 @@ struct HealthPanel {
             findings.append("a credit stream between shards has halted, so some creditors are not credited")
         }
         let wrong = status.nodes.filter { node in
-            node.notVoting.contains { $0.reason.why == NodeStatus.NotVoting.contradiction }
+            node.notVoting.contains { $0.reason.why.hasPrefix(NodeStatus.NotVoting.contradiction) }
         }
         if !wrong.isEmpty { findings.append("state differs from the quorum: \(wrong.map { NodeID($0.id) }.named)") }
+        if status.blockers?.contains(where: { $0.reason.kind == .forked }) == true {
+            findings.append("the log of a shard has forked, so acknowledged payments may be lost")
+        }
         if !findings.isEmpty { return gauge(name, "mismatch", .bad, findings + [audit]) }
         if status.nodes.allSatisfy({ $0.accepted == nil }) {
             return gauge(name, "unknown", .doubt, ["no node responds", audit])
         }
         if status.health.level == .down {
             return gauge(name, "unknown", .doubt, ["a shard that is down checks nothing, and its credits wait", audit])
-        }
-        let stopped = status.nodes.filter { node in
-            node.state == .stopped && !snapshot.faults.contains { $0.nodes.contains(node.id) }
-        }.map { NodeID($0.id) }
-        guard stopped.isEmpty else {
-            let hint = "a node stops on a state mismatch. Why \(stopped.named) stopped: "
-            return gauge(
-                name, "no mismatch", nil, [hint + "suanpan cluster logs \(stopped.target)", audit])
         }
         let areCreditsLate = status.blockers?.contains {
             [.creditsDelayed, .windowNotClosing].contains($0.reason.kind)

@@ -144,8 +144,14 @@ extension Scenario {
     /// Repeats or drops faults until there are so many, if all of them are kills.
     package mutating func resize(toKills kills: Int) {
         guard let last = steps.last, steps.allSatisfy({ $0.fault.kind == .kill }) else { return }
-        let more = (last.number..<last.number + kills).map {
-            Step($0 + 1, .after($0), last.fault, seconds: last.seconds)
+        let times = steps.suffix(2).compactMap { if case .at(let time) = $0.begins { time } else { nil } }
+        let more = (last.number..<last.number + kills).map { before in
+            var step = Step(before + 1, .after(before), last.fault, seconds: last.seconds)
+            // Kills at fixed times keep their rhythm.
+            if times.count == 2 {
+                step.begins = .at(times[1] + (times[1] - times[0]) * Double(step.number - last.number))
+            }
+            return step
         }
         steps = Array((steps + more).prefix(kills))
     }

@@ -20,17 +20,43 @@ extension Evaluation {
             // An interrupted run has had no time to recover.
             if run.interrupted { return [Finding(.unknown, "the run was interrupted")] }
             let times = run.ignoresTimes ? [] : rows.flatMap(missedLimits) + longOutages + highLatency
-            let missed = Finding.merged(lowAvailability + times + run.serviceFailures.map { Finding(.failed, $0) })
+            let missed = Finding.merged(
+                lowAvailability + collapse + times + run.serviceFailures.map { Finding(.failed, $0) })
             guard let flaw = run.baselineFlaw else { return Finding.merged(missed + doubts) }
             // The reader still learns which limits were missed, although the machine may be the reason.
             let text = "this machine did not carry the baseline: \(flaw). Try a rate of \(run.lowerRate.grouped) TPS"
             return ([text] + missed.map(\.sentence)).map { Finding(.inconclusive, $0) }
         }
 
+        /// What `collapse: never` forbids. Shedding load is no collapse.
+        private var collapse: [Finding] {
+            guard run.scenario.forbidsCollapse else { return [] }
+            let tenths = run.tenths.filter { !$0.isWarmUp && $0.end <= run.load.seconds + 0.05 }
+            let wanted = Double(min(run.rate, run.scenario.load.capacity ?? .max)) / 2
+            var texts: [String] = []
+            let spans = tenths.indices.compactMap { first -> LoadInterval? in
+                let last = tenths[first...].firstIndex { $0.end - tenths[first].end + tenths[first].seconds >= 3 }
+                return last.map { LoadInterval(joining: Array(tenths[first...$0]), number: 0) }
+            }
+            if let worst = spans.min(by: { $0.servedPerSecond < $1.servedPerSecond }), worst.servedPerSecond < wanted {
+                texts.append(
+                    "only \(Int(worst.servedPerSecond).grouped) TPS were served in the 3 s before "
+                        + "\(Fixed(worst.end, 1)) s; the limit is \(Int(wanted).grouped)")
+            }
+            let failed = run.load.availability.unserved.filter { [.unknown, .bankBlamed].contains($0.key) }
+            if let causes = Availability(unserved: failed).causes { texts.append("payments failed: \(causes)") }
+            let healed = run.faults.compactMap(\.end).max() ?? 0
+            let p99 = tenths.filter { $0.end > healed + 5 && $0.end <= healed + 6 }.map(\.p99Ms).median ?? 0
+            if p99 >= 1_000, !run.ignoresTimes {
+                texts.append("5 s after the last healing, p99 was \(Fixed(p99 / 1_000)) s; the limit is 1 s")
+            }
+            return texts.map { Finding(.failed, "collapse: \($0)") }
+        }
+
         private var lowAvailability: [Finding] {
             let expected = run.scenario.leastAvailability
             let measured = expected == nil ? run.load.availabilityWithQuorum : run.load.availability
-            guard let percent = expected ?? usual(Self.availability),
+            guard let percent = expected ?? (run.scenario.forbidsCollapse ? nil : usual(Self.availability)),
                 Double(measured.served) * 100 < Double(measured.offered) * percent
             else { return [] }
             let figure = "availability \(measured.text)\(expected == nil ? quorumNote : "")"

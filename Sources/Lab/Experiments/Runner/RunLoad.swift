@@ -150,6 +150,7 @@ extension Scenario.Load {
         load.credits = LoadCredits(rawValue: credits)!
         load.authorisations = LoadAuthorisations(rawValue: authorise)!
         load.warmUpSeconds = warmUp
+        load.isOverload = isOverload
         load.batch = batch
         load.connections = connections
         load.window = inFlight

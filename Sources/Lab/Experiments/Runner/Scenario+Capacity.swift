@@ -33,6 +33,7 @@ extension Scenario {
         }
         var scenario = self
         (scenario.load.rate, scenario.load.percent) = ((capacity * Double(percent) / 100).roughRate, nil)
+        scenario.load.capacity = Int(capacity)
         scenario.load.isOverload = load.isOverload || percent > 100
         log("    capacity \(Readable.whole(capacity)) TPS, so the rate is \(scenario.load.rate!.grouped) TPS")
         return scenario
@@ -42,7 +43,8 @@ extension Scenario {
         var trial = self
         (trial.steps, trial.gateways) = ([], nil)
         (trial.load.rate, trial.load.percent, trial.load.from) = (nil, nil, nil)
-        (trial.load.warmUp, trial.load.seconds, trial.load.payments, trial.load.stored) = (2, 4, nil, nil)
+        // A shorter trial would end before the first checkpoints, which the run has to pay for.
+        (trial.load.warmUp, trial.load.seconds, trial.load.payments, trial.load.stored) = (2, 8, nil, nil)
         // With more in flight, authorisation requests would time out in the queues of a slow cluster.
         if banks != nil { trial.load.inFlight = load.inFlight ?? 16_384 }
         return trial

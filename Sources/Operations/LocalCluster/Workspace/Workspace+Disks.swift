@@ -13,19 +13,20 @@ extension Workspace {
             return NodeStatus.NotVoting("its disk is empty", do: advice)
         }
         guard isStopped else { return nil }
-        let wipe = "suanpan cluster restart \(node.id) --wipe"
+        // The disk may have payments that no other one has.
+        let advice = "move \(dataDirectory(node.nodeID)) to a safe place; suanpan cluster restart \(node.id)"
         guard incarnation(of: node.nodeID) != nil else {
-            return NodeStatus.NotVoting("its file 'identity' is missing or damaged", do: wipe)
+            return NodeStatus.NotVoting("its file 'identity' is missing or damaged", do: advice)
         }
         guard isGivenUp(node) else { return nil }
-        return NodeStatus.NotVoting("its data was given up when its shards were recovered", do: wipe)
+        return NodeStatus.NotVoting("its data was given up when its shards were recovered", do: advice)
     }
 
     /// The error for a node that must not start with what is on its disk. `nil` = it may.
     func refusal(of node: ClusterState.Node) -> LaunchError? {
         guard hasData(node.nodeID), let problem = diskProblem(of: node) else { return nil }
         return .configuration(
-            "node \(node.id) cannot start, because \(problem.why): '\(problem.advice)\(flag)' gives it an empty disk")
+            "node \(node.id) cannot start, because \(problem.why): \(problem.advice)\(flag)")
     }
 
     /// Whether `cluster recover` has continued without the disk that the node has. Only the workspace knows that.
@@ -85,8 +86,16 @@ extension Workspace {
 }
 
 extension ClusterStatus {
-    /// Throws an error if only these nodes have runs or old entries that other replicas still need.
+    /// Throws an error if only these nodes have runs or old entries that others still need, or one side of a fork.
     func requireRuns(without nodes: [NodeID]) throws(LaunchError) {
+        let isContradicting = self.nodes.contains { node in
+            nodes.contains(NodeID(node.id))
+                && node.notVoting.contains { $0.reason.why.hasPrefix(NodeStatus.NotVoting.contradiction) }
+        }
+        if isContradicting || blockers?.contains(where: { $0.reason.kind == .forked }) == true {
+            throw .failed(
+                "replicas differ, and this disk may have the only copy of payments: move its data away instead")
+        }
         let needed = shards(wholeOnlyOn: nodes.map(\.rawValue))
         guard needed.isEmpty else {
             throw .failed("old payments would be lost: the other replicas of \(needed.named) still fetch them. Wait")

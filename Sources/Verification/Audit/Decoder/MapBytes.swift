@@ -51,6 +51,7 @@ struct MapBytes {
             cluster: cluster, nodes: [], placements: try shards.map(placement), slots: routes, calendar: calendar)
         try list(of: 8)
         try list(of: 4)
+        try list(of: 34)
         if Term(number).epoch > .zero {
             _ = try reader.take(8, "the number of a recovery")
             try list(of: 10)

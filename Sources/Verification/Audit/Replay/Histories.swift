@@ -22,6 +22,8 @@ struct Histories {
     let living: [NodeReader]
     /// A description of the contradiction; `nil` if all logs belong to one history.
     let contradiction: String?
+    /// The logs of each history, and the first entry in which it differs. The authoritative one comes first.
+    private(set) var branches: [(nodes: [NodeReader], since: UInt64)] = []
 
     /// - Parameter committed: the last entry that is committed according to a node's own files.
     init(of holders: [NodeReader], shard: Int, committed: (NodeReader) -> UInt64) {
@@ -60,10 +62,12 @@ struct Histories {
         self.authoritative = authoritative
         outsiders = holders.filter { holder in !members.contains { $0 === holder } }
         living = judged[best].living.isEmpty ? authoritative : judged[best].living
-        let others = sides.indices.filter { $0 != best }.map { at -> String in
-            let since = sides[at].flatMap { other in sides[best].compactMap { parting($0, other) } }.min() ?? 0
-            return Self.names(sides[at])
-                + (sides[at].count == 1 ? " diverges" : " diverge") + " since entry \(since)"
+        let parted = sides.indices.filter { $0 != best }.map { at -> (nodes: [NodeReader], since: UInt64) in
+            (sides[at], sides[at].flatMap { other in sides[best].compactMap { parting($0, other) } }.min() ?? 0)
+        }
+        branches = [(sides[best], parted.map(\.since).min() ?? 0)] + parted
+        let others = parted.map { nodes, since -> String in
+            Self.names(nodes) + (nodes.count == 1 ? " diverges" : " diverge") + " since entry \(since)"
         }
         let ours = Self.names(authoritative) + (authoritative.count == 1 ? " continues" : " agree")
         contradiction =

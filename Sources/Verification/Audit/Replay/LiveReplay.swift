@@ -152,6 +152,11 @@ package final class LiveReplay {
         model(shard).missingRight(of: payment)
     }
 
+    /// The directory's version after its last change of a participant; `nil` = it has none, or has lost it.
+    package func version(of participant: ParticipantID) -> DirectoryVersion? {
+        directory.current[.participant(participant)].map { DirectoryVersion($0) }
+    }
+
     /// All changes of blocks up to the directory version that a shard has, oldest first; `nil` = its copy of the
     /// directory is not complete, or has changes that the directory has lost.
     package func blockChanges(knownTo shard: ShardID) -> [AccountBlock]? {

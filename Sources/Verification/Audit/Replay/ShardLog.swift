@@ -48,6 +48,7 @@ final class ShardLog: CommittedLog {
     /// The nodes that never had a replica of this shard, or whose replica was removed.
     private var sleepers: [NodeID] = []
     private var contradiction: String?
+    private var branches: [(nodes: [NodeReader], since: UInt64)] = []
     /// Everything up to here is certainly committed.
     private var firm: UInt64 = 0
     /// Everything up to here is on a quorum or certainly committed. The replay ends here.
@@ -96,6 +97,7 @@ final class ShardLog: CommittedLog {
         let histories = Histories(of: counted, shard: shard, committed: committed)
         (holders, contradiction) = (histories.authoritative, histories.contradiction)
         outsiders = histories.outsiders + givenUp
+        branches = histories.branches
         base = lastMissing()
         guard let newest = ReplicaLog.newest(of: histories.living.map(log)) else { return }
         voters = newest.voters(at: newest.last)
@@ -162,6 +164,9 @@ final class ShardLog: CommittedLog {
                     + "entries up. It does not count")
         }
         if let contradiction { findings.problem("\(name): \(contradiction)") }
+        for (position, branch) in branches.enumerated() where shard > 0 {
+            findings.report.branches.append(payments(on: branch.nodes, since: branch.since, isKept: position == 0))
+        }
         let floor = min(base, holders.map { log($0).floor }.min() ?? 0)
         for index in floor + 1..<max(floor, firm) + 1 {
             var first: Found?
@@ -171,7 +176,7 @@ final class ShardLog: CommittedLog {
                 guard let first, !first.ref.matches(found.ref) else { continue }
                 findings.problem(
                     "\(name), entry \(index): \(first); \(found). It is committed and must not differ: keep both "
-                        + "disks, and give the node that is wrong an empty one")
+                        + "disks")
             }
         }
         // Until a change of the members is committed, only a quorum of the earlier voters must have the entries.
@@ -184,6 +189,34 @@ final class ShardLog: CommittedLog {
             "\(name): entries \(onQuorum + 1) to \(hinted) are committed, but fewer than \(voters.quorum) of "
                 + "\(ends.count) voters hold them: logs end at \(texts.joined(separator: ", ")). Acknowledged entries "
                 + "were removed from disks")
+    }
+
+    /// The payments in the longest log of one side of a fork. Its last entries count too, because a replica learns late
+    /// what was acknowledged.
+    private func payments(on nodes: [NodeReader], since: UInt64, isKept: Bool) -> AuditReport.Branch {
+        var branch = AuditReport.Branch(
+            shard: ShardID(UInt16(shard)), nodes: nodes.map(\.node), since: LogIndex(since), isKept: isKept)
+        guard let reader = nodes.max(by: { log($0).last < log($1).last }) else { return branch }
+        for index in since..<max(since, log(reader).last + 1) {
+            guard let ref = log(reader).ref(index), ref.kind == WrittenRecord.data else { continue }
+            withUnsafeTemporaryAllocation(byteCount: ref.length, alignment: 8) { target in
+                let payload = UnsafeRawBufferPointer(target)
+                guard read(Found(ref: ref, reader: reader), 0, into: target), payload.crc() == ref.checksum,
+                    let head = try? EntryHead(payload)
+                else { return findings.unchecked("\(name): entry \(index) of node \(reader.node) cannot be read") }
+                for slot in 0..<head.records {
+                    let record = RecordBytes(payload.baseAddress! + EntryHead.size + slot * EntryHead.recordSize)
+                    guard record.act == .payment || record.act == .approval else { continue }
+                    branch.count += 1
+                    if isKept, branch.count > AuditReport.Branch.mostKept { continue }
+                    branch.payments.append(
+                        .init(
+                            id: "\(record.instruction.id)", entry: LogIndex(index), isApproval: record.act == .approval,
+                            creditor: record.creditor, amount: record.amount, currency: record.currency))
+                }
+            }
+        }
+        return branch
     }
 
     // MARK: - Reading entries

@@ -14,7 +14,7 @@ final class DirectoryModel {
     /// The version of the state from which the replay started.
     private var restoredVersion: UInt64 = 0
     /// The version of the last change of each record.
-    private var current: [DirectoryItem.Key: UInt64] = [:]
+    private(set) var current: [DirectoryItem.Key: UInt64] = [:]
     /// For each earlier change, the version of the next change of the same record.
     private var replaced: [UInt64: UInt64] = [:]
     private var participantCount = 0

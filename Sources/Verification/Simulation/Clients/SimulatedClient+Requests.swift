@@ -10,6 +10,19 @@ extension SimulatedClient {
 
     /// Sends what the workload, the bank or the settlement agent wants to send in this tick.
     func submitMore(in world: World) {
+        let sendsBatches = role == .payer && world.parameters.sendsBatches
+        // Of the ticks, which are 10 ms apart, only every twentieth sends batches.
+        if sendsBatches, world.now / 10_000 % 20 != 0 { return }
+        // The token of a record in a batch is that of the first one, plus its position.
+        var batch: (token: UInt64, records: [Instruction]) = (0, [])
+        func sendBatch() {
+            let now = monotonic(world)
+            let taken = batch.records.withUnsafeBufferPointer {
+                core.submit($0, deadline: now + .seconds(5), token: batch.token, now: now, &out)
+            }
+            precondition(taken == batch.records.count, "the core has far more room than the workload needs")
+        }
+        defer { sendBatch() }
         while core.hasRoom, let intent = nextRequest(in: world) {
             world.trace.add(.submitted, at: world.now, node: number, intent.token)
             switch intent.kind {
@@ -22,6 +35,16 @@ extension SimulatedClient {
                     world.checker.refusedForGood.attempts(instruction.id) == 1
                 {
                     world.newWork.sent(to: world.topology.slots.route(instruction.id))
+                }
+                let isPatient = intent.timeout >= ServedDuringFaults.limit
+                if role == .payer, isPatient { world.expectService(of: instruction) }
+                if sendsBatches, isPatient {
+                    if intent.token != batch.token + UInt64(batch.records.count) || batch.records.count == 16 {
+                        sendBatch()
+                        batch = (intent.token, [])
+                    }
+                    batch.records.append(instruction)
+                    continue
                 }
                 let taken = core.submit(
                     instruction, deadline: deadline, token: intent.token, now: monotonic(world), &out)
@@ -70,7 +93,10 @@ extension SimulatedClient {
     }
 
     func ended(_ completion: Completion, in world: World) {
-        guard let intent = ended(completion.token), case .submit(let instruction) = intent.kind else { return }
+        guard let intent = ended(completion.token + UInt64(completion.position)),
+            case .submit(let instruction) = intent.kind
+        else { return }
+        if role == .payer { world.service.ended(instruction.id, completion.result) }
         world.received?(
             ObservedReply(answer: .submit(instruction, completion.result), sentAt: intent.at, at: world.now))
         // Every instruction must end with a reply, or with "unknown" at its deadline.

@@ -37,6 +37,7 @@ final class SimulatedClient {
             listener = SimulatedListener(role, parameters, world.topology, seed: seed)
         }
         if role == .bank { bank = SimulatedBank(seed: seed) }
+        bank?.isPrompt = parameters.hasPromptBanks
         if role == .agent { agent = SimulatedAgent(parameters, cluster: world.topology.cluster, seed: seed) }
         if role == .hostile { hostile = HostileParticipant(seed: seed) }
         authority =
@@ -78,7 +79,7 @@ final class SimulatedClient {
 
     func tick(in world: World) {
         core.tick(now: monotonic(world), &out)
-        if listener != nil { wander(in: world) }
+        if listener != nil, bank == nil || !world.parameters.hasPromptBanks { wander(in: world) }
         if agent != nil { agentTick(in: world) }
         if role != .office, role != .subscriber { submitMore(in: world) }
         scheduleIteration(in: world)
@@ -135,7 +136,9 @@ final class SimulatedClient {
         case .connectionRefused(_, let refusal):
             // If all machines have slept for days meanwhile, the client's hello came days too late. A node looks for
             // that once a second, and a slow link delays its refusal by up to three more.
-            if let sleptAt = world.sleptAt, world.now - sleptAt < 5_000_000 { return }
+            if let sleptAt = world.sleptAt, world.now - sleptAt < 5_000_000, refusal.message.hasPrefix("no hello") {
+                return
+            }
             // The client has refused the node, which has missed a recovery.
             if refusal.code == .unavailable, world.map.epoch > .zero { return }
             world.fail("ClientIsWelcome", "no node refuses a correct client", refusal.message)

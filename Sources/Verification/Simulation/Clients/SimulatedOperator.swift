@@ -162,7 +162,8 @@ struct SimulatedOperator {
         let id = ParticipantID(number)
         return Participant(
             id: id, kind: number <= 2 ? .paymentInstitution : .bank, currency: parameters.currency(of: id),
-            netDebitCap: parameters.isPrefunded ? 0 : 1 << 50, responseTimeout: [1, 5, 10, 20][Int(number % 4)])
+            netDebitCap: parameters.isPrefunded ? 0 : 1 << 50,
+            responseTimeout: parameters.hasPromptBanks ? 30 : [1, 5, 10, 20][Int(number % 4)])
     }
 
     /// Gives a participant a random net debit cap, unless it may owe nothing.
@@ -211,9 +212,21 @@ extension World {
         // is idempotent.
         if let reply = call.result.reply(as: DirectoryChangeReply.self) {
             // A recovered directory may have lost the participant that a change names.
-            let hasLost = map.lostIn(.directory) > .zero
-            let errors = reply.failures.map(\.error)
-            if !errors.allSatisfy({ $0 == .identifierTaken || hasLost && $0 == .unknownParticipant }) {
+            func isLost(_ change: DirectoryChange) -> Bool {
+                let participant: ParticipantID
+                switch change {
+                case .profile(let profile): participant = profile.participant
+                case .block(let block): participant = block.participant
+                default: return false
+                }
+                return map.lostIn(.directory) > .zero
+                    && checker.replay.version(of: participant).map { $0 > reply.version } ?? true
+            }
+            let isRight = reply.failures.allSatisfy {
+                $0.error == .identifierTaken
+                    || $0.error == .unknownParticipant && isLost(simulatedOperator.changes[$0.change])
+            }
+            if !isRight {
                 fail("DirectoryTakesChanges", "the directory accepts every valid change", "\(reply.failures)")
             }
             simulatedOperator.version = max(simulatedOperator.version, reply.version)

@@ -33,7 +33,8 @@ struct SimulatedListener {
         if role == .bank {
             participant = .none
             filter = [.authorisations, .reservations]
-            authority = random.oneIn(2) ? parameters.everybody : parameters.half(random.below(2))
+            let isForAll = random.oneIn(2) || parameters.hasPromptBanks
+            authority = isForAll ? parameters.everybody : parameters.half(random.below(2))
         } else {
             // The first participants have the most payments.
             participant = random.oneIn(2) ? .none : ParticipantID(UInt32(1 + random.below(4)))

@@ -257,7 +257,7 @@ struct SimulatedWorkload {
         case 30..<35: payment.authorisedBy = .creditor
         default: return
         }
-        payment.timeoutOrReason = random.pick([1, 5, 10, 30])
+        payment.timeoutOrReason = random.pick(parameters.hasPromptBanks ? [10, 30] : [1, 5, 10, 30])
     }
 
     mutating func recall() -> Instruction? { recent.sent.recall(&random) }

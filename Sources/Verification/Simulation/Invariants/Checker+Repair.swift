@@ -45,6 +45,14 @@ extension Checker {
         }
     }
 
+    /// The first committed entry from `first` on that the audit's decoder finds on none of these disks.
+    func lostEntry(of shard: ShardID, from first: LogIndex, on nodes: [NodeID]) -> LogIndex? {
+        let logs = nodes.compactMap { track($0)?.log }
+        return stride(from: first.rawValue, through: references[shard.position].committed.rawValue, by: 1).lazy
+            .map { LogIndex($0) }.first { index in logs.allSatisfy { $0.entry(of: shard, at: index)?.isDamaged ?? true }
+            }
+    }
+
     /// The last committed entry that is durable on the node's disk.
     func heldCommitted(of shard: ShardID, _ track: NodeTrack) -> (index: LogIndex, term: Term)? {
         let reference = references[shard.position]

@@ -82,6 +82,7 @@ package final class Checker {
     var creditStreamOrder: CreditStreamOrder
     var acknowledgedOutcomes = AcknowledgedOutcomes()
     var refusedForGood = RefusedForGood()
+    var servedDuringFaults = ServedDuringFaults()
     var realTimeOrder: RealTimeOrder
     var timeoutsRun = TimeoutsRun()
     var boundedMemory = BoundedMemory()
@@ -140,6 +141,7 @@ package final class Checker {
             stateMachineSafety, committedOnQuorum, commitsOwnTerm, membershipSteps, committedNeverChanges, indexOrder,
             nothingGoesBack, voteOnce, durableRecords, keptOverRestarts, repairCompletes, recoveryHasCause, equalStates,
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
+            servedDuringFaults,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
             blocksHold, equalRuns, runsComplete, keptEntries, mapConverges, oneHistory,
@@ -197,6 +199,14 @@ package final class Checker {
         damaged(replica.node)
         track(replica.node)?.rememberVotes()
         track(replica.node)?.hasSnapshots = true
+    }
+
+    /// The same for a single node. What its disk has held and promised still counts.
+    func copiedBackAlone(_ replica: ReplicaID, _ disk: any DiskView) {
+        track(replica.node)?.noteHeld()
+        guard let before = track(replica.node) else { return }
+        copiedBack(replica, disk)
+        track(replica.node)?.inherit(from: before)
     }
 
     /// All machines have slept, while their clocks went on.

@@ -72,6 +72,11 @@ final class NodeTrack {
         streams = Array(repeating: Array(repeating: StreamInspection(), count: count), count: count)
     }
 
+    /// This disk is an old image of the other one.
+    func inherit(from other: NodeTrack) {
+        (given, heldWhenHarmed, wasRemoved) = (other.given, other.heldWhenHarmed, other.wasRemoved)
+    }
+
     /// A process starts with this disk.
     func begin(_ engine: any EngineView) {
         self.engine = engine

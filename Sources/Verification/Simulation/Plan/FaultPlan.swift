@@ -9,7 +9,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case resetLinks, halfOpen, slow
     case clock, clocksLeap, clockDrift, clocksBack, clocksWrongAtStart, days
     case diskStall, slowDisk, slowReads, failWrite, failSync, diskFull
-    case damage, runDamage, lostFile, wipe, emptied
+    case damage, runDamage, lostFile, oldImage, wipe, emptied
     case restart, transfer
     case burst, garbage, slowReader
     case addNode, decommission, rebalance, cancel, death, unmount, comeBack
@@ -33,6 +33,8 @@ struct FaultGroup: Sendable, CustomStringConvertible {
     var kinds: [FaultKind]
     /// Whether they begin only in the second half of the time with faults.
     var isLate = false
+    /// Whether they begin in the first third of that time, and last for more than a third of it.
+    var isLong = false
 
     var description: String { "\(count) \(name) faults of [\(kinds.map(\.rawValue).joined(separator: " "))]" }
 }
@@ -97,8 +99,9 @@ extension WorldParameters {
             let longest = fault.pick("longest", [200_000, 500_000, 1_000_000, 2_000_000, 6_000_000])
             return PlannedFault(
                 number: 0, kind: fault.pick("kind", group.kinds),
-                at: UInt64(fault.number("at", (group.isLate ? span / 2 : 0)...span - 1)),
-                lasts: UInt64(fault.number("lasts", 10_000...longest)), node: fault.number("node", 0...machines - 1),
+                at: UInt64(fault.number("at", (group.isLate ? span / 2 : 0)...(group.isLong ? span / 3 : span - 1))),
+                lasts: UInt64(fault.number("lasts", group.isLong ? span / 3...span : 10_000...longest)),
+                node: fault.number("node", 0...machines - 1),
                 seed: fault.hash("seed"))
         }
     }

@@ -20,6 +20,10 @@ package struct WorldParameters: Sendable {
     package var seconds = 60
     /// Whether damage and wipes may hit a quorum. Then the cluster may stop, but must never be wrong.
     package var isBeyondBudget = false
+    /// Whether banks always respond at once, and whether payers send several records in one request.
+    var hasPromptBanks = false
+    var sendsBatches = false
+    var shardQueueRecords = Limits.shardQueueRecords
     /// Whether some nodes may stay dead for good when the other faults have ended.
     package var mayLoseNodes = true
     /// City and data centre of each machine. Without them the nodes take turns in three cities.
@@ -111,7 +115,6 @@ package struct WorldParameters: Sendable {
     /// The standard world: three nodes and four shards.
     package init(seed: UInt64) {
         self.seed = seed
-        runOptions.scrubPeriod = .seconds(20)
     }
 
     var draws: NamedDraws { NamedDraws(seed: seed) }

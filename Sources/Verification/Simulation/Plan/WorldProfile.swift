@@ -13,6 +13,8 @@ package enum WorldProfile: String, CaseIterable, Sendable {
     case losses
     /// Many payments of all products. Only here a shard may have a single replica.
     case ledger
+    /// Few and long faults, prompt banks, batches and small queues. Payments must be served while the faults last.
+    case service
 
     /// In a sweep of all profiles, they take turns.
     package init(seed: UInt64) { self = Self.allCases[Int(seed % UInt64(Self.allCases.count))] }
@@ -24,10 +26,10 @@ package enum WorldProfile: String, CaseIterable, Sendable {
         case .damage:
             [
                 .damage, .damage, .damage, .runDamage, .runDamage, .lostFile, .lostFile, .emptied, .crashPoint,
-                .powerOff, .transfer,
+                .oldImage, .powerOff, .transfer,
             ]
         case .days: [.days, .clock, .clocksBack, .clocksWrongAtStart, .kill, .isolate]
-        case .losses: []
+        case .losses, .service: []
         case .ledger: [.burst, .slowReads, .slowDisk, .kill, .resetLinks]
         }
     }
@@ -45,6 +47,10 @@ extension WorldParameters {
         drawTimes()
         drawStorage()
         drawBusiness()
+        if profile == .service {
+            drawService(keepingSeconds: seconds != nil)
+            return
+        }
         drawFaults(dense: profile.faultKinds)
         if nodes <= 7, shards <= 6, chance("hasGrowth", 20, [.consensus: 60, .days: 50]) { drawGrowth() }
         if shards > 1, chance("hasLosses", 4, [.losses: 100]) { drawLosses() }
@@ -140,6 +146,16 @@ extension WorldParameters {
     private mutating func addFaults(_ name: String, _ count: ClosedRange<Int>, of kinds: [FaultKind]) {
         guard !kinds.isEmpty else { return }
         faultGroups.append(FaultGroup(name: name, count: draws.number("\(name) faults", count), kinds: kinds))
+    }
+
+    private mutating func drawService(keepingSeconds: Bool) {
+        if !keepingSeconds { seconds = chance("hasFaultsOfMinutes", 8) && !isLarge ? 180 : 25 }
+        (hasPromptBanks, sendsBatches, hasHostile) = (true, chance("sendsBatches", 60), false)
+        shardQueueRecords = draws.pick("shardQueueRecords", [64, 256, Limits.shardQueueRecords])
+        let kinds: [FaultKind] = [
+            .diskStall, .diskStall, .slowDisk, .diskFull, .pause, .powerOff, .kill, .isolate, .pair, .oneWay, .slow,
+        ]
+        faultGroups = [FaultGroup(name: "long", count: draws.number("long faults", 1...2), kinds: kinds, isLong: true)]
     }
 
     private mutating func drawGrowth() {

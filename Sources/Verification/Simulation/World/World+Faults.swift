@@ -9,6 +9,7 @@ extension World {
         begun[fault.number] = (until: now + fault.lasts, nodes: [])
         guard !omitted.contains(fault.number) else { return }
         trace.add(.fault, at: now, node: fault.node, UInt64(fault.number), "\(fault)")
+        service.disturb(at: now)
         let before = injected[fault.kind]
         if let aim = fault.aim {
             carryOut(fault, at: aim)
@@ -20,7 +21,7 @@ extension World {
         }
         let strikesLater: [FaultKind] = [
             .crashPoint, .hunt, .failWrite, .failSync, .diskFull, .slowReader, .addNode, .decommission, .rebalance,
-            .cancel, .comeBack, .lostDisks, .newEpoch, .copiedBack, .lostCities, .restore,
+            .cancel, .comeBack, .lostDisks, .newEpoch, .copiedBack, .lostCities, .restore, .oldImage,
         ]
         if injected[fault.kind] == before, !strikesLater.contains(fault.kind) {
             trace.add(.notice, at: now, node: fault.node, 0, "#\(fault.number) finds nothing to break")
@@ -125,6 +126,9 @@ extension World {
             guard let what = victim.disk.loseFile(&random) else { return }
             checker.rememberCommitted(on: victim.node)
             noteDamage(of: victim, .lostFile, what)
+        case .oldImage:
+            moveVictims(fault)
+            if let victim = victim(&random) { copyBack(victim, fault) }
         case .wipe:
             moveVictims(fault)
             guard let victim = victim(&random) else { return }
@@ -204,6 +208,7 @@ extension World {
     func heal(_ number: Int) {
         guard let body = healing.removeValue(forKey: number) else { return }
         trace.add(.healed, at: now, node: 0, UInt64(number), "healed #\(number % Self.numbersOfRestarts)")
+        service.disturb(at: now)
         body()
     }
 

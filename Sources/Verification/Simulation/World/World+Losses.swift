@@ -2,6 +2,7 @@ import SuanpanBackup
 import SuanpanClearingModel
 import SuanpanEngine
 import SuanpanGrowth
+import SuanpanLogStore
 
 /// What the operators know and do about losses.
 struct Disaster {
@@ -47,7 +48,7 @@ extension World {
         }
     }
 
-    /// Whether every shard has a voter elsewhere that has an undamaged disk, and has copied all runs and entries.
+    /// Whether every shard has a voter elsewhere. It may be damaged or incomplete.
     private func maySurvive(without lost: [Int]) -> Bool {
         guard !lost.isEmpty, disaster.imageEpoch == nil, machines.allSatisfy({ $0.unmounted == nil }) else {
             return false
@@ -55,10 +56,7 @@ extension World {
         return topology.placements.map(\.shard).allSatisfy { shard in
             checker.members[shard.position].voters.contains { voter in
                 let one = machine(voter.node)
-                return one.replica == voter && !lost.contains(one.position) && !one.isDeadForEver && !one.isDamaged
-                    && !isReplaced(one) && checker.track(one.node)?.wasDamaged == false
-                    && one.engine?.missingRunRecords(of: shard) ?? 0 == 0
-                    && one.engine?.missingEntries.contains { $0.shard == shard } != true
+                return one.replica == voter && !lost.contains(one.position) && !one.isDeadForEver && !isReplaced(one)
             }
         }
     }
@@ -138,6 +136,35 @@ extension World {
         }
     }
 
+    /// One node gets an older image of its disk, while its peers keep running. Only they can tell it.
+    func copyBack(_ victim: Machine, _ fault: PlannedFault) {
+        guard let replica = victim.replica, isWhole(victim), parameters.replicas > 1 else { return }
+        let (image, life, mapNumber) = (victim.disk.image(), victim.life, victim.engine?.map.number)
+        let end = victim.engine?.logEndAddress ?? .zero
+        heal(fault) { [unowned self] in
+            let peers = machines.filter { $0 !== victim && $0.isInstalled }
+            guard !isHealing, !disaster.isOpen, victim.life == life, map.number == mapNumber, isWhole(victim),
+                victims.contains(victim.position),
+                peers.allSatisfy({ $0.engine?.knownLogEnd(of: replica) ?? end > end })
+            else { return }
+            crash(victim, power: true, downFor: 50_000)
+            victim.disk = image
+            checker.copiedBackAlone(replica, image)
+            noteDamage(of: victim, .oldImage, "copied back")
+            unnoticedImage = victim
+        }
+    }
+
+    /// A process is about to end, and forgets what it knows of its peers' disks. An old image that has not been noticed
+    /// by then is outside the fault budget, so the node gets an empty disk instead.
+    func loseWitness(_ witness: Machine) {
+        guard let victim = unnoticedImage else { return }
+        if victim.engine?.hasFencedOldImage == true { return unnoticedImage = nil }
+        guard witness !== victim || victim.engine != nil else { return }
+        unnoticedImage = nil
+        wipe(victim, downFor: 100_000)
+    }
+
     // MARK: Operators
 
     func callOperators(isForced: Bool) {
@@ -190,11 +217,6 @@ extension World {
     /// Whether the operators accept a plan. If so, they record its epoch at the central bank.
     func confirms(_ plan: Recovery.Plan, backup verified: VerifiedBackup?) -> Bool {
         guard machines.allSatisfy({ $0.unmounted == nil }) else { return false }
-        // Damage that a replica has not found yet could never be repaired, once it is the only voter.
-        if let harmed = plan.sources.map({ machine($0.node) }).first(where: \.isDamaged), !parameters.isBeyondBudget {
-            wipe(harmed, downFor: 100_000)
-            return false
-        }
         let sources = plan.sources.map { "\($0.shard) from node \($0.node) after \($0.end.index)" }
         trace.add(.fault, at: now, node: 0, plan.map.number, "epoch \(plan.map.epoch) is planned, with \(sources)")
         if verified != nil { try? backup?.files.save(plan.map) }

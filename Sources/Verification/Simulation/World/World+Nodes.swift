@@ -10,6 +10,7 @@ extension World {
     func start(_ machine: Machine) {
         precondition(!machine.isUp, "one process a node")
         machine.life += 1
+        service.disturb(at: now)
         machine.drain = nil
         (machine.isGone, machine.isBarred) = (false, false)
         machine.isIterationScheduled = false
@@ -48,7 +49,9 @@ extension World {
             replica: replica, map: map, seed: seed, secret: ClusterSecret(using: &secretRandom),
             logOptions: parameters.logOptions, ledgerOptions: parameters.ledgerOptions)
         configuration.runOptions = parameters.runOptions
+        configuration.scrubPeriod = .seconds(seed % 4 == 0 ? 3 : 20)
         configuration.horizonDelay = parameters.horizonDelay
+        configuration.shardQueueRecords = parameters.shardQueueRecords
         configuration.entryRecords = parameters.entryRecords
         configuration.snapshotChunkBytes = parameters.snapshotChunk
         configuration.repairReplyBytes = parameters.snapshotChunk
@@ -67,6 +70,7 @@ extension World {
 
     /// The process ends at once. With `power`, the disk also loses what was not durable.
     func crash(_ machine: Machine, power: Bool, downFor: UInt64?) {
+        loseWitness(machine)
         guard machine.isUp else {
             if power { losePower(machine) }
             return
@@ -86,6 +90,7 @@ extension World {
         // The other side learns of the end only if the kernel still runs.
         endWires(of: machine, silently: power)
         machine.life += 1
+        service.disturb(at: now)
         if let downFor, !machine.isDeadForEver {
             queue.push(.start(node: machine.position, life: machine.life), at: now + max(downFor, 1_000))
         }
@@ -215,6 +220,11 @@ extension World {
         for event in effects.events {
             let fields = event.fields.map { "\($0.0)=\($0.1)" }.joined(separator: " ")
             trace.add(.notice, at: now, node: machine.position, 0, "\(event.kind.rawValue) \(fields)")
+            if [.entriesMismatch, .stateMismatch].contains(event.kind), let shard = event.shard,
+                event.kind == .stateMismatch || disaster.recorded == .zero && !disaster.isOpen
+            {
+                fail("ReplicasAgree", "without a loss, no replica finds that it differs", "shard \(shard): \(fields)")
+            }
             if event.kind == .replicaBarred { machine.isBarred = true }
             if event.kind == .snapshotBegins, let shard = event.shard { maySnapshotLoseItsSender(shard) }
         }
@@ -326,7 +336,7 @@ extension World {
             return wipe(machine, downFor: 200_000)
         }
         let isExcused = now < machine.excusedUntil || parameters.isBeyondBudget || isReplaced(machine)
-        if !isExcused || failure.text.contains("hashes to") {
+        if !isExcused {
             fail("NodeStands", "a node stops by itself only if its disk fails to write or sync", failure.text)
         }
         crash(machine, power: false, downFor: 200_000)

@@ -10,6 +10,8 @@ package struct SimulationResult: Sendable {
     package var steps: UInt64
     package var coverage: Coverage
     package var verdict: Verdict
+    /// What no disk had any more, if the cluster stayed down for that reason. Its liveness was not judged.
+    package var undecided: String?
     /// The last events before the end of the run.
     package var latest: [String]
     /// How often each rare event in the code happened, and how often each kind of fault had an effect.
@@ -37,14 +39,14 @@ extension World {
         let rareEventsBefore = RareEvent.allCases.map(\.count)
         setUp()
         if violation == nil { breakThings() }
-        if violation == nil, !parameters.isBeyondBudget { heal() }
+        if violation == nil { heal() }
         checkMoney()
         if violation == nil { checker.finished() }
         // Remove these closures, because they and the world keep each other alive.
         healing = [:]
         return SimulationResult(
             violation: violation, hash: trace.hash, simulated: now, steps: steps,
-            coverage: checker.coverage, verdict: checker.verdict, latest: trace.latest,
+            coverage: checker.coverage, verdict: checker.verdict, undecided: undecided, latest: trace.latest,
             rareEvents: zip(RareEvent.allCases, rareEventsBefore).map { ($0.name, $0.count - $1) },
             faults: FaultKind.allCases.map { ("\($0)", injected[$0, default: 0]) },
             idle: withoutEffect, latencies: latencies.sorted())
@@ -111,7 +113,8 @@ extension World {
             machine.disk.replaceUnreadable()
             scheduleIteration(machine)
         }
-        let areHarmedDead = parameters.mayLoseNodes && faultRandom.oneIn(3) && !disaster.isOpen
+        let areHarmedDead =
+            parameters.mayLoseNodes && faultRandom.oneIn(3) && !parameters.isBeyondBudget && !disaster.isOpen
         if areHarmedDead { for victim in victims { endForEver(machines[victim]) } }
         for machine in machines where !machine.isUp && !machine.isDeadForEver {
             queue.push(.start(node: machine.position, life: machine.life), at: now + 1_000)
@@ -124,13 +127,24 @@ extension World {
         simulatedOperator.isChanging = false
         simulatedOperator.restoreParticipants()
         guard recovers(), prefundsEnough(), takesUpWork(), parameters.mayLoseNodes, !areHarmedDead,
-            parameters.budget > 0,
+            parameters.budget > 0, !parameters.isBeyondBudget,
             faultRandom.oneIn(3), hasAllVoters, !disaster.isOpen
         else { return }
         trace.add(.phase, at: now, node: 0, 0, "others stay dead")
         let others = living.map(\.position).filter { !victims.contains($0) }
         for other in Self.draw(parameters.budget, of: others, &faultRandom) { endForEver(machines[other]) }
         _ = takesUpWork()
+    }
+
+    private var isGoingOn: Bool { violation == nil && undecided == nil }
+
+    /// The cluster has not finished its work in time. That is a violation, unless it lacks something that no disk has.
+    private func isStuck(_ details: String, _ name: String = "Liveness", _ rule: String = World.liveness) {
+        guard parameters.isBeyondBudget || injected[.lostDisks] != nil, let lack else {
+            return fail(name, rule, details)
+        }
+        trace.add(.notice, at: now, node: 0, 0, "undecided: \(lack)")
+        undecided = lack
     }
 
     func endForEver(_ machine: Machine) {
@@ -141,9 +155,9 @@ extension World {
     private func recovers() -> Bool {
         guard disaster.wantsRecovery else { return true }
         if !run(until: now + Self.healingTime, { !self.disaster.wantsRecovery }), violation == nil {
-            fail("Liveness", Self.liveness, "the recovery \(disaster.lastEnd); \(unfinished)")
+            isStuck("the recovery \(disaster.lastEnd); \(unfinished)")
         }
-        return violation == nil
+        return isGoingOn
     }
 
     /// In some worlds, participants pay only what they have prefunded. Waits until they have prefunded enough.
@@ -157,9 +171,9 @@ extension World {
             clients.last?.agent?.beginLiveness()
         }
         if !run(until: now + Self.healingTime, { self.openOrders.isEmpty }), violation == nil {
-            fail("Liveness", Self.liveness, openOrders.joined(separator: "; "))
+            isStuck(openOrders.joined(separator: "; "))
         }
-        return violation == nil
+        return isGoingOn
     }
 
     /// Sends new payments for some seconds. Then all work has to be finished within the time limit.
@@ -180,13 +194,13 @@ extension World {
         cutOffs.end()
         guard violation == nil else { return false }
         if !run(until: limit, { self.isFinished }), violation == nil {
-            fail("Liveness", Self.liveness, unfinished)
+            isStuck(unfinished)
         }
         let end = parameters.spares > 0 || map.epoch > .zero ? healingStart + Self.movingTime : limit
-        if violation == nil, !isAtRest, !run(until: end, pause: 100_000, { self.isAtRest }), violation == nil {
-            fail(MapConverges.name, MapConverges.rule, (unmoved + [unfinished]).joined(separator: "; "))
+        if isGoingOn, !isAtRest, !run(until: end, pause: 100_000, { self.isAtRest }), violation == nil {
+            isStuck((unmoved + [unfinished]).joined(separator: "; "), MapConverges.name, MapConverges.rule)
         }
-        awaitBackup()
-        return violation == nil
+        if isGoingOn { awaitBackup() }
+        return isGoingOn
     }
 }

@@ -57,6 +57,42 @@ extension World {
         return list.joined(separator: "; ")
     }
 
+    /// Something that a shard needs, and that faults have taken from all disks; `nil` = there is nothing.
+    var lack: String? {
+        topology.placements.lazy.compactMap { [self] in lack(of: $0.shard) }.first
+    }
+
+    private func lack(of shard: ShardID) -> String? {
+        let replicas = living.compactMap { machine -> (machine: Machine, engine: Engine, group: GroupInspection)? in
+            guard let engine = machine.engine else { return nil }
+            let group = (0..<engine.inspectedGroups).map(engine.inspectGroup).first { $0.shard == shard }
+            return group.map { (machine, engine, $0) }
+        }
+        // `RecoveryHasCause` checks that only a damaged disk has a fence.
+        let remembering = replicas.filter { !$0.group.raft.fence.contains(.noVote) }
+        let memberships = [checker.members[shard.position]] + replicas.map { $0.engine.membership(of: shard) }
+        let isLed = leader(of: shard) != nil
+        for members in memberships where members != .empty && !isLed {
+            let voters = remembering.filter { $0.machine.replica.map(members.isVoter) == true }
+            if voters.count < members.quorum, !disaster.wantsRecovery {
+                return "shard \(shard): only \(voters.count) of \(members) still have all their votes"
+            }
+        }
+        let newest = (disaster.wantsRecovery ? replicas : remembering).map(\.group.raft)
+            .max { ($0.lastTerm, $0.lastIndex) < ($1.lastTerm, $1.lastIndex) }
+        guard let newest, newest.lastIndex > .zero else { return "shard \(shard): no disk has its log" }
+        if !isLed, newest.fence.contains(.noState) { return "shard \(shard): no disk has its newest log and a state" }
+        if !isLed, let hole = newest.hole { return "shard \(shard): no disk has its newest log with entry \(hole)" }
+        let voters = replicas.filter { votes($0.machine, in: shard) }
+        guard !voters.isEmpty else { return nil }
+        if voters.allSatisfy({ $0.engine.missingRunRecords(of: shard) > 0 }) {
+            return "shard \(shard): no disk has all its runs"
+        }
+        let first = voters.compactMap { $0.engine.firstKeptEntry(of: shard) }.min()
+        return first.flatMap { checker.lostEntry(of: shard, from: $0, on: voters.map(\.machine.node)) }
+            .map { "shard \(shard): no disk has entry \($0)" }
+    }
+
     /// Everything in which nodes and members differ from the map, and what the planner has still to do.
     var unmoved: [String] {
         let (map, living) = (map, living)

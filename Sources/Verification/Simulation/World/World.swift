@@ -46,6 +46,10 @@ package final class World {
     var wallStart: WallTime
     /// When all machines last slept for days.
     var sleptAt: UInt64?
+    /// A node that runs on an old image of its disk, and may not know it yet.
+    var unnoticedImage: Machine?
+    /// Why the world may stay down: what no disk has any more.
+    var undecided: String?
     /// By how many microseconds all wall clocks are wrong, because of `clocksBack` and of `clocksWrongAtStart`.
     var clocksError: Int64 = 0
     var startError: Int64 = 0
@@ -222,6 +226,7 @@ package final class World {
                 machine.isDamaged = checker.isHarmed(machine.node)
                 if !machine.isDamaged { machine.isEmptied = false }
             }
+            checkService()
             checkDays()
             checkMoney()
             emptyReplacedDisks()

@@ -1,0 +1,135 @@
+import SuanpanClearingModel
+
+/// How many new payments a client has under way in one shard, and how long the others may wait for their turn
+/// (docs/internals/decisions/0044-admission.md).
+///
+/// ```
+///   submit ──▶ queue ──room in the window──▶ lanes, socket, log ──▶ reply ──▶ response delay, if reserved
+///                └── has waited too long ──▶ `overloaded`
+/// ```
+/// What is in a socket cannot be shed any more. So the window keeps the queue here, in the client. It follows the
+/// delay, as in FAST TCP (Wei, Jin, Low and Hegde, 2006).
+struct Admission {
+    typealias Span = MonotonicTime.Span
+
+    /// The window grows until payments take this much longer than they do without a queue.
+    private static let target = Span.milliseconds(200)
+    /// The window changes once in this time.
+    private static let period = Span.milliseconds(100)
+    /// In records. Each change also adds `gain`, so that senders converge to equal shares.
+    private static let (firstWindow, smallestWindow, gain) = (
+        4_096.0, 384.0, 32.0
+    )
+    /// How long a payment may wait in the queue while the shard replies. The backlog of a failover drains in less.
+    static let burstWait = Span.milliseconds(500)
+    /// The same until none was shed for a second: a standing queue only adds delay.
+    private static let overloadWait = Span.milliseconds(100)
+
+    var queue = Lane()
+    var queuedRequests = 0
+    /// Those that have left the queue, and have not ended.
+    private var (requests, records) = (0, 0)
+    private var window = firstWindow
+    /// The records that have ended in a millisecond. It rises within a second, and falls within ten.
+    private var rate = 0.0
+    /// The reserved payments that probably still wait for the network, and the leader's last `responseDelay`.
+    private var reserved = 0.0
+    private var responseDelay = Span.zero
+    private var decayedAt = MonotonicTime(0)
+    /// The wait for a reply, and the response delay, without a queue. In nanoseconds. They begin low, because a
+    /// client may meet a queue from its first payment on.
+    private var (replyBase, responseBase) = (target.nanoseconds / 2, UInt64(0))
+    private var sample = Sample(began: MonotonicTime(0))
+    /// Since when the shard replies without a long pause, and when it last did.
+    private var (servesSince, repliedAt) = (MonotonicTime(0), MonotonicTime(0))
+    private var shedAt: MonotonicTime?
+
+    /// The waits for replies in one period, in nanoseconds.
+    private struct Sample {
+        var began: MonotonicTime
+        var sum: UInt64 = 0
+        var count: UInt64 = 0
+        var least = UInt64.max
+        /// The most records that were under way.
+        var peak = 0.0
+        var ended = 0.0
+    }
+
+    private var used: Double { Double(records) + reserved }
+
+    /// A second request may always follow a large one, so that the pipeline does not run empty.
+    var hasRoom: Bool { used < window || requests < 2 && reserved < window }
+
+    mutating func admit(_ count: Int) {
+        requests += 1
+        records += count
+        sample.peak = max(sample.peak, used)
+    }
+
+    mutating func end(_ count: Int) {
+        requests -= 1
+        records -= count
+        sample.ended += Double(count)
+    }
+
+    /// The leader has replied to an admitted request after `wait`, and has reserved so many of its payments.
+    mutating func replied(after wait: Span, reserved count: Int, responseDelay: Span, now: MonotonicTime) {
+        if now != repliedAt { advance(to: now) }
+        if now - repliedAt > Self.burstWait { servesSince = now }
+        repliedAt = now
+        if count > 0 { self.responseDelay = responseDelay }
+        if responseDelay > .zero { reserved += Double(count) }
+        let delay = wait.nanoseconds
+        (sample.sum, sample.count, sample.least) = (sample.sum + delay, sample.count + 1, min(sample.least, delay))
+    }
+
+    /// The client is not told when a reserved payment ends. So each counts for about the response delay.
+    mutating func advance(to now: MonotonicTime) {
+        let (delay, elapsed) = (responseDelay.milliseconds, (now - decayedAt).milliseconds)
+        if elapsed > 0 { (reserved, decayedAt) = (elapsed < delay ? reserved * (1 - elapsed / delay) : 0, now) }
+        guard now - sample.began >= Self.period, sample.count > 0 else { return }
+        replyBase = min(replyBase, sample.least)
+        // This client causes no queue with so little under way. So the disk or the way has become slower.
+        if window <= Self.smallestWindow { replyBase += (sample.least - replyBase) / 4 }
+        var (base, measured) = (replyBase, sample.sum / sample.count)
+        if reserved >= 1, case let response = responseDelay.nanoseconds, response > 0 {
+            responseBase = min(responseBase, response)
+            // A lasting delay beside a prompt leader is that of the banks themselves.
+            if measured < base + Self.target.nanoseconds / 10 { responseBase += (response - responseBase) / 8 }
+            (base, measured) = (base + responseBase, measured + response)
+        }
+        let ratio = Double(base + Self.target.nanoseconds) / Double(measured + 1)
+        // Near the target, a change shows only three periods later. Larger steps would make the window swing.
+        let factor = ratio > 3 ? ratio.squareRoot() : ratio.squareRoot().squareRoot()
+        let length = (now - sample.began).milliseconds
+        let change = sample.ended / length - rate
+        rate += change * min(length / (change > 0 ? 1_000 : 10_000), 1)
+        // A delay may have another cause, such as a node that catches up. Then a small window only loses throughput.
+        let wanted = max(window * min(max(factor, 0.8), 2) + Self.gain, rate * Self.target.milliseconds * 1.5)
+        // A window that is not used says nothing about what the shard can take.
+        window = max(min(wanted, max(2 * sample.peak, Self.firstWindow)), Self.smallestWindow)
+        sample = Sample(began: now, peak: used)
+    }
+
+    /// Whether a payment that has been in the queue since this time ends now. While the shard does not reply at all,
+    /// it is not overloaded but down, and payments wait for their deadlines.
+    mutating func sheds(queuedAt: MonotonicTime, now: MonotonicTime) -> Bool {
+        guard repliedAt - max(queuedAt, servesSince) > (isOverloaded(now) ? Self.overloadWait : Self.burstWait)
+        else { return false }
+        shedAt = now
+        return true
+    }
+
+    /// Whether a new payment ends without entering the queue, which costs the sender much less.
+    ///
+    /// - Parameter queuedAt: when the oldest payment entered the queue.
+    mutating func shedsAtOnce(queuedAt: MonotonicTime, now: MonotonicTime) -> Bool {
+        guard isOverloaded(now), now - repliedAt < Self.target, (now - queuedAt) * 2 > Self.overloadWait else {
+            return false
+        }
+        shedAt = now
+        return true
+    }
+
+    private func isOverloaded(_ now: MonotonicTime) -> Bool { shedAt.map { now - $0 < .seconds(1) } ?? false }
+}

@@ -1,0 +1,49 @@
+import DequeModule
+import SuanpanAudit
+import SuanpanClearingModel
+import SuanpanClientCore
+
+/// Judges payments while the faults are on. `LedgerModel` checks that a valid and funded payment is accepted when it is
+/// decided. So it is enough here that each is decided soon, and that no prompt bank is blamed.
+struct ServedDuringFaults: Invariant {
+    static let rule =
+        "while a quorum votes with whole data and right clocks, and the clients reach the nodes, a payment is decided "
+        + "within 5 s, and does not time out at a prompt bank"
+    /// In simulated microseconds: the time for a payment, and the time that the cluster gets after each change.
+    static let limit: UInt64 = 5_000_000
+    private static let settling: UInt64 = 3_000_000
+
+    private(set) var tally = Tally()
+    private var disturbedAt: UInt64 = 0
+    private var open = Deque<(id: TransactionID, shard: ShardID, hasPromptBank: Bool, at: UInt64)>()
+    private var undecided: Set<TransactionID> = []
+
+    /// A fault has begun or ended, or the conditions of the rule do not hold.
+    mutating func disturb(at now: UInt64) { (disturbedAt, open, undecided) = (now, [], []) }
+
+    mutating func sent(_ id: TransactionID, to shard: ShardID, hasPromptBank: Bool, at now: UInt64) {
+        guard now >= disturbedAt + Self.settling else { return }
+        open.append((id, shard, hasPromptBank, now))
+        undecided.insert(id)
+    }
+
+    mutating func ended(_ id: TransactionID, _ result: RecordResult) {
+        switch result {
+        case .unknown: break
+        case .refused(let code) where code.isTransient: break
+        default: undecided.remove(id)
+        }
+    }
+
+    mutating func judge(at now: UInt64, _ replay: LiveReplay) -> String? {
+        while let (id, shard, hasPromptBank, at) = open.first, at + Self.limit <= now {
+            open.removeFirst()
+            tally.checks += 1
+            let payment = "\(id) of shard \(shard), sent at \(at) µs,"
+            if undecided.contains(id) { return "\(payment) has no decision" }
+            guard hasPromptBank, let outcome = replay.decision(of: id, in: shard)?.outcome else { continue }
+            if outcome == .reserved || outcome.blamesBank { return "\(payment) is \(outcome.name)" }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,45 @@
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanRaft
+
+/// Tells `ServedDuringFaults` when its rule applies.
+extension World {
+    var service: ServedDuringFaults {
+        _read { yield checker.servedDuringFaults }
+        _modify { yield &checker.servedDuringFaults }
+    }
+
+    func expectService(of payment: Instruction) {
+        guard payment.act == .payment, checker.refusedForGood.attempts(payment.id) == 1 else { return }
+        // A payment with an `acceptBy` may leave its bank hardly any time.
+        let hasPromptBank = parameters.hasPromptBanks && payment.acceptBy == 0
+        service.sent(payment.id, to: topology.slots.route(payment.id), hasPromptBank: hasPromptBank, at: now)
+    }
+
+    /// Runs once in a simulated second.
+    func checkService() {
+        guard !isHealing, parameters.script == nil, canServe else { return service.disturb(at: now) }
+        let details = service.judge(at: now, checker.replay)
+        checker.report(ServedDuringFaults.self, details)
+    }
+
+    private var canServe: Bool {
+        func isClear(_ a: Int, _ b: Int) -> Bool {
+            !network.isPartitioned(a, b) && max(network.delay(a, b), network.delay(b, a)) <= 20_000
+        }
+        let clientsReachAll = (machines.count..<network.ends).allSatisfy { client in
+            !network.isDeaf(client) && machines.allSatisfy { !$0.isUp || isClear(client, $0.position) }
+        }
+        guard clientsReachAll, !disaster.isOpen, clocksError == 0, startError == 0 else { return false }
+        let sound = machines.filter { one in
+            max(one.pausedUntil, one.diskStalledUntil) <= now && one.diskSlowness == 1 && one.slowness == 1
+                && one.syncDelay + one.readDelay == 0 && !one.disk.isFull && one.wallOffset == 0 && one.leap == 0
+                && isWhole(one) && one.engine?.shardsAwaitingDate == []
+        }
+        return checker.members.allSatisfy { members in
+            let voters = sound.filter { $0.replica.map(members.isVoter) == true }
+            return voters.contains { leader in voters.count { isClear(leader.position, $0.position) } >= members.quorum
+            }
+        }
+    }
+}

@@ -1,0 +1,152 @@
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanTestKit
+import SuanpanWire
+import Testing
+
+/// Each node replies to `capacity` requests in a millisecond, in their order.
+struct AdmissionTests {
+    private var world = World(after: 3)
+    private var capacity = 10
+    /// By token.
+    private var offeredAt: [MonotonicTime] = []
+
+    init() { for node in 0..<3 { world.cluster.nodes[node].holdsReplies = true } }
+
+    /// Offers so many payments of each debtor in every millisecond.
+    private mutating func run(_ milliseconds: Int, offering rates: KeyValuePairs<UInt32, Int> = [:]) {
+        for _ in 0..<milliseconds {
+            for (debtor, rate) in rates {
+                for _ in 0..<rate {
+                    world.submit(UInt64(offeredAt.count), debtor: debtor)
+                    offeredAt.append(world.now)
+                }
+            }
+            for node in 0..<3 {
+                let count = min(capacity, world.cluster.nodes[node].held.count)
+                world.cluster.replies += world.cluster.nodes[node].held.prefix(count)
+                world.cluster.nodes[node].held.removeFirst(count)
+            }
+            world.step()
+        }
+    }
+
+    private var shed: [UInt64] { world.completions.filter { $0.result == .refused(.overloaded) }.map(\.token) }
+
+    /// In milliseconds, of all payments that have ended.
+    private var waits: [Double] {
+        world.completions.map { (world.completedAt[$0.token]! - offeredAt[Int($0.token)]).milliseconds }
+    }
+
+    @Test mutating func anOverloadIsShedEarlyAndTheRestIsServed() throws {
+        run(4_000, offering: [1: 20])
+        world.completions = []
+        run(1_000, offering: [1: 20])
+        #expect(world.completions.count - shed.count == 10_000)
+        #expect(try #require(waits.max()) < 500)
+        #expect(shed.allSatisfy { world.cluster.decided[World.instruction($0).id] == nil })
+        #expect(world.cluster.submits == world.cluster.decided.count, "a busy leader got a payment twice")
+
+        run(1_000, offering: [1: 3])
+        world.completions = []
+        run(500, offering: [1: 3])
+        #expect(shed.isEmpty && waits.allSatisfy { $0 < 5 })
+    }
+
+    @Test mutating func theBacklogOfAFailoverAtThePeakIsNotShed() {
+        capacity = 114
+        run(100, offering: [1: 80])
+        let successor = world.follower(of: 1)
+        world.kill(world.leader(of: 1))
+        world.lead(1, nil)
+        run(300, offering: [1: 80])
+        world.lead(1, successor)
+        run(1_200, offering: [1: 80])
+        run(10)
+        #expect(shed.isEmpty && world.cluster.decided.count == offeredAt.count)
+    }
+
+    @Test mutating func aDeadShardDelaysNoOther() throws {
+        let world = world
+        let other = try #require((2...50).first { world.shard(of: $0) != world.shard(of: 1) })
+        self.world.lead(1, nil)
+        run(3_000, offering: [1: 10, other: 3])
+        run(300)
+        #expect(shed.isEmpty && waits.count == 9_000)
+        #expect(waits.suffix(3_000).allSatisfy { $0 < 5 })
+    }
+
+    @Test mutating func aResponseOfABankPassesTheQueue() {
+        run(3_000, offering: [1: 20])
+        let response = World.instruction(1_000_000).withAuthorisation().accepting
+        let isTaken = world.core.submit(
+            response, identity: 0, deadline: world.now + .seconds(5), token: 0, now: world.now, &world.out)
+        run(1)
+        #expect(isTaken && !shed.isEmpty && world.cluster.decided[response.id] != nil)
+    }
+
+    @Test mutating func theLimitFeelsTheDelayOfResponses() {
+        world.cluster.outcome = { _ in .reserved }
+        world.cluster.responseDelay = 20
+        run(2_000, offering: [1: 5])
+        #expect(shed.isEmpty)
+        world.cluster.responseDelay = 900
+        run(1_000, offering: [1: 5])
+        #expect(world.core.waitingRequests > 500)
+        // The leader stays prompt, so the banks are slow, and holding payments back helps nobody.
+        run(4_000, offering: [1: 5])
+        world.completions = []
+        run(1_000, offering: [1: 5])
+        #expect(shed.isEmpty && world.core.waitingRequests == 0)
+    }
+
+    @Test mutating func aPaymentThatAnotherSenderHasMadeIsShedAndThenFoundPaid() throws {
+        let twice = World.instruction(1_000_000)
+        func send(_ world: inout World) {
+            world.completions = []
+            world.submit(twice.id.sequence)
+        }
+        send(&world)
+        run(5)
+        #expect(world.isAccepted(twice.id.sequence))
+        capacity = 1
+        run(3_000, offering: [1: 20])
+        send(&world)
+        run(500, offering: [1: 20])
+        #expect(world.result(twice.id.sequence) == .refused(.overloaded))
+        capacity = 1_000
+        run(1_000)
+        send(&world)
+        run(5)
+        #expect(world.isAccepted(twice.id.sequence) && world.cluster.timesDecided[twice.id] == 1)
+    }
+
+    @Test mutating func aTryInDoubtIsNeverShed() {
+        capacity = 0
+        run(1, offering: [1: 1])
+        let successor = world.follower(of: 1)
+        world.kill(world.leader(of: 1))
+        world.lead(1, successor)
+        world.cluster.nodes[successor].refusal = Refusal(.overloaded)
+        capacity = 10
+        run(1, offering: [1: 1])
+        run(5_100)
+        #expect(world.result(0) == .unknown && world.result(1) == .refused(.overloaded))
+    }
+
+    @Test func feedsLeaveASilentNodeWhenItsPeersMissIt() throws {
+        var world = World(shards: 1, after: 3)
+        world.subscribe(from: 1)
+        world.step(20)
+        let silent = try #require(world.cluster.publisher(of: ShardID(1))?.node)
+        world.cluster.nodes[silent].isPaused = true
+        world.step(150)
+        var writer = WireWriter()
+        writer.frame(.suspicion, request: 0) { $0.id(NodeID(UInt32(silent + 1))) }
+        for connection in world.open where world.position(world.core.node(of: ConnectionID(connection)).id) != silent {
+            world.cluster.replies.append((connection, writer.bytes))
+        }
+        world.step(100)
+        #expect(world.cluster.publisher(of: ShardID(1)).map { $0.node != silent } == true)
+    }
+}
