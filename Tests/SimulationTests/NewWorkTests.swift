@@ -20,7 +20,7 @@ struct NewWorkTests {
         }
         work.answered(decision(1, .accepted))
         work.answered(decision(2, .dayNotOpen))
-        #expect(work.missing == ["shard 2 accepted none of 10 new payments"] && !work.isDone)
+        #expect(work.missing == ["shard 2 accepted none of 10 new payments, dayNotOpen"] && !work.isDone)
         work.answered(decision(2, .accepted))
         #expect(work.missing.isEmpty && work.isDone)
     }

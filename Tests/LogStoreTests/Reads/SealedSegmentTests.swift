@@ -53,6 +53,16 @@ import Testing
         expectAll(harness)
     }
 
+    /// The harness has room for one loaded table.
+    @Test func lookUpsInSeveralOldSegmentsAllEnd() throws {
+        let harness = try manySegments()
+        let indices: [UInt64] = [1, 20, 39]
+        func lookUps() -> [EntryLookUp] { indices.map { harness.log.lookUp(LogIndex($0), of: one, ops: &harness.ops) } }
+        #expect(lookUps() == [.loading, .loading, .loading])
+        harness.settle()
+        #expect(lookUps() == indices.map { .found(Term(1), checksum: sample($0, 1, bytes: 1_500).payload.checksum) })
+    }
+
     @Test func recoveryReadsNoPayloadOfASealedSegment() throws {
         let harness = try manySegments()
         let newest = try #require(harness.disk.segmentNumbers.last)

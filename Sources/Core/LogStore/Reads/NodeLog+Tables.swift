@@ -8,6 +8,8 @@ package enum EntryLookUp: Equatable, Sendable {
     /// The log is reading the table with the header. Ask again later.
     case loading
     case notFound
+
+    init(_ ref: EntryRef?) { self = ref.map { .found($0.term, checksum: $0.checksum) } ?? .notFound }
 }
 
 /// Reads that wait for the table of an older segment, or for a search in it.
@@ -19,15 +21,14 @@ extension NodeLog {
         }
         let slot = slot(shard)
         guard let extent = logs[slot].index.find(index) else { return .notFound }
-        guard let table = segments.use(extent.segment) else {
+        let result = segments.lookUp(.init(segment: extent.segment, slot: slot, index: index))
+        if result == .loading {
             loadTable(of: extent.segment)
             disk.drain(to: &ops)
-            return .loading
         }
         // A staged record may have replaced the entry.
-        guard let ref = table.find(slot: slot, index: index), logs[slot].tail.term(at: index) ?? ref.term == ref.term
-        else { return .notFound }
-        return .found(ref.term, checksum: ref.checksum)
+        if case .found(let term, _) = result, logs[slot].tail.term(at: index) ?? term != term { return .notFound }
+        return result
     }
 
     private mutating func loadTable(of segment: UInt64) {

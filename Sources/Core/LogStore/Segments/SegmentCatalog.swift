@@ -23,11 +23,25 @@ struct SegmentInfo {
 /// The tables of the newest segments stay in memory. For an older segment, a read loads the table from disk. The
 /// catalog keeps only a few of these loaded tables.
 struct SegmentCatalog {
+    /// An entry in the table of a segment.
+    struct Row: Equatable {
+        var segment: UInt64
+        var slot: Int
+        var index: LogIndex
+    }
+
+    /// More than a replica needs at one time to compare itself with all its peers.
+    private static let foundRowsPerShard = 64
+
     /// The oldest segment is the first, and the active segment is the last.
     private(set) var infos: [SegmentInfo] = []
     private var tables: [UInt64: SegmentTable] = [:]
     /// The segments whose tables were loaded from disk. The segment that was used last is at the end.
     private var loaded: [UInt64] = []
+    /// What `lookUp` waits for, and its latest results. They outlast the table, which another read may push out before
+    /// the caller asks again.
+    private var wantedRows: [Row] = []
+    private var foundRows: [(row: Row, ref: EntryRef?)] = []
     private let slots: ShardSlots
     let options: NodeLog.Options
 
@@ -78,6 +92,7 @@ struct SegmentCatalog {
     mutating func expire(through segment: UInt64) {
         for info in infos.prefix(while: { $0.number <= segment }) { tables[info.number] = nil }
         loaded.removeAll { $0 <= segment }
+        wantedRows.removeAll { $0.segment <= segment }
         infos.removeAll { $0.number <= segment }
     }
 
@@ -95,6 +110,14 @@ struct SegmentCatalog {
         return tables[segment]
     }
 
+    /// After `.loading`, the caller must load the segment's table.
+    mutating func lookUp(_ row: Row) -> EntryLookUp {
+        if let table = use(row.segment) { return EntryLookUp(table.find(slot: row.slot, index: row.index)) }
+        if let found = foundRows.last(where: { $0.row == row }) { return EntryLookUp(found.ref) }
+        if !wantedRows.contains(row) { wantedRows.append(row) }
+        return .loading
+    }
+
     /// Decodes the table of a sealed segment; `nil` = it is damaged.
     func table(of segment: UInt64, in slab: Slab) -> SegmentTable? {
         guard slab.checksum == info(of: segment)?.footer?.tableChecksum,
@@ -110,6 +133,11 @@ struct SegmentCatalog {
     /// - Returns: whether the table is undamaged. If so, the table is in memory now.
     mutating func keepTable(of segment: UInt64, _ body: DiskCompletion.Result) -> Bool {
         guard case .bytes(let slab) = body, let table = table(of: segment, in: slab) else { return false }
+        foundRows += wantedRows.filter { $0.segment == segment }.map {
+            ($0, table.find(slot: $0.slot, index: $0.index))
+        }
+        foundRows = foundRows.suffix(Self.foundRowsPerShard * slots.count)
+        wantedRows.removeAll { $0.segment == segment }
         tables[segment] = table
         loaded.append(segment)
         if loaded.count > options.loadedTables {

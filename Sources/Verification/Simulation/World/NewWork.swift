@@ -4,23 +4,28 @@ import SuanpanClearingModel
 package struct NewWork {
     private var sent: [Int]
     private var accepted: [Int]
+    /// How the other payments of each shard ended.
+    private var rejections: [Set<String>]
 
     package init(shards: Int) {
         sent = Array(repeating: 0, count: shards + 1)
         accepted = sent
+        rejections = Array(repeating: [], count: shards + 1)
     }
 
     package mutating func sent(to shard: ShardID) { sent[Int(shard.rawValue)] += 1 }
 
     /// A request from this phase was answered.
     package mutating func answered(_ decision: Decision) {
-        if decision.status == .decided, decision.outcome == .accepted { accepted[Int(decision.shard.rawValue)] += 1 }
+        guard decision.status == .decided, let outcome = decision.outcome else { return }
+        let shard = Int(decision.shard.rawValue)
+        if outcome == .accepted { accepted[shard] += 1 } else { rejections[shard].insert("\(outcome)") }
     }
 
     /// The shards that accepted none of their new payments. Empty if everything works.
     package var missing: [String] {
         sent.indices.filter { sent[$0] >= Self.enough && accepted[$0] == 0 }.map {
-            "shard \($0) accepted none of \(sent[$0]) new payments"
+            "shard \($0) accepted none of \(sent[$0]) new payments" + rejections[$0].sorted().map { ", \($0)" }.joined()
         }
     }
 

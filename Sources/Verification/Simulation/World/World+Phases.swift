@@ -171,7 +171,7 @@ extension World {
             clients.last?.agent?.beginLiveness()
         }
         if !run(until: now + Self.healingTime, { self.openOrders.isEmpty }), violation == nil {
-            isStuck(openOrders.joined(separator: "; "))
+            isStuck(([unfinished] + openOrders).joined(separator: "; "))
         }
         return isGoingOn
     }
