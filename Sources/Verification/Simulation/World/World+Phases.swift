@@ -176,6 +176,12 @@ extension World {
         return isGoingOn
     }
 
+    private var areRunsBehind: Bool {
+        topology.placements.map(\.shard).contains { shard in
+            machines.contains { $0.engine?.blockers(of: shard).contains { $0.kind == .runsBehind } == true }
+        }
+    }
+
     /// Sends new payments for some seconds. Then all work has to be finished within the time limit.
     private func takesUpWork() -> Bool {
         healingStart = now
@@ -188,7 +194,13 @@ extension World {
         simulatedOperator.isRestoring = true
         cutOffs.begin()
         _ = run(until: healingStart + Self.newWorkSeconds.lowerBound * 1_000_000)
-        _ = run(until: healingStart + Self.newWorkSeconds.upperBound * 1_000_000) { self.newWork.isDone }
+        var wereRunsBehind = false
+        _ = run(until: healingStart + Self.newWorkSeconds.upperBound * 1_000_000) {
+            wereRunsBehind = wereRunsBehind || self.areRunsBehind
+            return self.newWork.isDone
+        }
+        // With tiny runs, the backlog of a burst may keep a disk busy for longer. Meanwhile new payments are shed.
+        if wereRunsBehind { _ = run(until: healingStart + Self.healingTime / 2) { self.newWork.missing.isEmpty } }
         for client in clients { client.workload.isPaying = false }
         simulatedOperator.isRestoring = false
         cutOffs.end()

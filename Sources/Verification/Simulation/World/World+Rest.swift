@@ -83,6 +83,12 @@ extension World {
         guard let newest, newest.lastIndex > .zero else { return "shard \(shard): no disk has its log" }
         if !isLed, newest.fence.contains(.noState) { return "shard \(shard): no disk has its newest log and a state" }
         if !isLed, let hole = newest.hole { return "shard \(shard): no disk has its newest log with entry \(hole)" }
+        // Peers repair only entries that they know as committed.
+        let commit = replicas.map(\.group.raft.commit).max() ?? .zero
+        let holes = remembering.compactMap(\.group.raft.hole).filter { $0 > commit }
+        if let hole = holes.min(), remembering.count - holes.count < memberships[0].quorum {
+            return "shard \(shard): no quorum has entry \(hole), and no disk says that it is committed"
+        }
         let voters = replicas.filter { votes($0.machine, in: shard) }
         guard !voters.isEmpty else { return nil }
         if voters.allSatisfy({ $0.engine.missingRunRecords(of: shard) > 0 }) {
