@@ -65,6 +65,23 @@ struct PeakTests {
         #expect(scenario.decide(requests[0].accepting)?.outcome == .debtorTimeout, "the deadline has become longer")
     }
 
+    @Test func everyReplyHasTheDelayOfThePromptBanks() throws {
+        let scenario = try Scenario(shards: 1)
+        let requests = (1...129).map { scenario.payment($0, from: 0, to: 1, amount: 1).withAuthorisation() }
+        _ = scenario.submit(Array(requests[..<64]))
+        scenario.cluster.run(milliseconds: 600)
+        _ = scenario.submit(Array(requests[64..<128]))
+        scenario.cluster.run(milliseconds: 300)
+        _ = scenario.submit(requests[..<128].map(\.accepting))
+        scenario.cluster.run(milliseconds: 20)
+        for status in [SubmitStatus.decided, .duplicate] {
+            #expect(scenario.decide(requests[128])?.status == status)
+            let (_, body) = try #require(scenario.client.frames.last { $0.0.type == .submitReply })
+            let delay = try body.withUnsafeBytes { try Decisions.decode($0).responseDelay }
+            #expect((280...320).contains(delay))
+        }
+    }
+
     @Test func aSenderThatIgnoresItsLimitIsRefusedAndTheOthersAreNot() throws {
         let scenario = try Scenario(shards: 1) { $0.logOptions.segmentBytes = 32 << 20 }
         let cluster = scenario.cluster

@@ -1,7 +1,8 @@
 # Twice as many payments come as the cluster can carry. It has to shed the excess early, and serve the rest.
+# Then the load falls to half of the capacity, and the cluster has to recover.
 version: 1
 name: overload
 cluster: {nodes: 3, shards: 6}
-load: {rate: 200%, connections: 16, authorise: always, warmUp: 3s, for: 30s}
+load: {rate: 200%, connections: 16, authorise: always, warmUp: 3s, until: 30s, for: 37s}
 banks: instant
 expect: {collapse: never}

@@ -14,14 +14,14 @@ struct Admission {
 
     /// The window grows until payments take this much longer than they do without a queue.
     private static let target = Span.milliseconds(200)
+    /// The same while payments are shed.
+    private static let overloadTarget = Span.milliseconds(150)
     /// The window changes once in this time.
     private static let period = Span.milliseconds(100)
     /// In records. Each change also adds `gain`, so that senders converge to equal shares.
-    private static let (firstWindow, smallestWindow, gain) = (
-        4_096.0, 384.0, 32.0
-    )
+    private static let (firstWindow, smallestWindow, gain) = (4_096.0, 384.0, 32.0)
     /// How long a payment may wait in the queue while the shard replies. The backlog of a failover drains in less.
-    static let burstWait = Span.milliseconds(500)
+    static let burstWait = Span.milliseconds(400)
     /// The same until none was shed for a second: a standing queue only adds delay.
     private static let overloadWait = Span.milliseconds(100)
 
@@ -93,19 +93,21 @@ struct Admission {
         if window <= Self.smallestWindow { replyBase += (sample.least - replyBase) / 4 }
         var (base, measured) = (replyBase, sample.sum / sample.count)
         if reserved >= 1, case let response = responseDelay.nanoseconds, response > 0 {
-            responseBase = min(responseBase, response)
             // A lasting delay beside a prompt leader is that of the banks themselves.
-            if measured < base + Self.target.nanoseconds / 10 { responseBase += (response - responseBase) / 8 }
+            let isPrompt = measured < base + Self.target.nanoseconds / 4
+            if isPrompt || response < responseBase { responseBase = (7 * responseBase + response) / 8 }
             (base, measured) = (base + responseBase, measured + response)
         }
-        let ratio = Double(base + Self.target.nanoseconds) / Double(measured + 1)
+        let target = isOverloaded(now) ? Self.overloadTarget : Self.target
+        let ratio = Double(base + target.nanoseconds) / Double(measured + 1)
         // Near the target, a change shows only three periods later. Larger steps would make the window swing.
         let factor = ratio > 3 ? ratio.squareRoot() : ratio.squareRoot().squareRoot()
         let length = (now - sample.began).milliseconds
         let change = sample.ended / length - rate
         rate += change * min(length / (change > 0 ? 1_000 : 10_000), 1)
         // A delay may have another cause, such as a node that catches up. Then a small window only loses throughput.
-        let wanted = max(window * min(max(factor, 0.8), 2) + Self.gain, rate * Self.target.milliseconds * 1.5)
+        let floor = rate * (target.milliseconds * 1.5 + min(Span(nanoseconds: base - replyBase), target).milliseconds)
+        let wanted = max(window * min(max(factor, 0.8), 2) + Self.gain, floor)
         // A window that is not used says nothing about what the shard can take.
         window = max(min(wanted, max(2 * sample.peak, Self.firstWindow)), Self.smallestWindow)
         sample = Sample(began: now, peak: used)

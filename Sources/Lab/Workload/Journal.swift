@@ -47,6 +47,9 @@ final class LineFile {
         let (shared, descriptor) = (shared, descriptor)
         writer.submit { _ in
             Self.write(bytes, to: descriptor, shared)
+            // This starts the write-back. Otherwise the kernel writes half a minute of lines at once, and the nodes on
+            // the same disk wait a second for their syncs.
+            posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED)
             shared.queued.subtract(bytes.count, ordering: .releasing)
         }
     }

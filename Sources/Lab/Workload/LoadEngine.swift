@@ -58,6 +58,8 @@ final class LoadEngine: ClientDriverOwner {
     private let paymentsInFlight: Int
     /// The most payments that one loop iteration makes without a rate. After that the load reads replies first.
     private static let paymentsPerIteration = 4_096
+    /// In an overload, a payment that is later than so many nanoseconds is counted as not sent.
+    private static let latestInOverload: UInt64 = 100_000_000
 
     init(
         configuration: LoadConfiguration, loop: any EventLoop, journal: LineFile?,
@@ -208,11 +210,11 @@ final class LoadEngine: ClientDriverOwner {
         let elapsed = (now - start).nanoseconds
         var made = 0
         // On a busy machine, iterations are rare. A load with a rate must keep to its schedule all the same.
-        let most = Self.paymentsPerIteration * (schedule.isUnlimited ? 1 : 4)
+        let most = Self.paymentsPerIteration * (schedule.isUnlimited ? 1 : configuration.isOverload ? 2 : 4)
         while made < most {
             let intended: UInt64
             switch schedule.due(at: elapsed) {
-            case .at(let time) where configuration.isOverload && elapsed - time > 200_000_000:
+            case .at(let time) where configuration.isOverload && elapsed - time > Self.latestInOverload:
                 skip(time, elapsed)
                 continue
             case .at(let time): intended = time

@@ -55,7 +55,7 @@ extension Scenario.Load {
         }
         return Node(line: [
             .init("rate", rateText), .init("overload", changed(\.isOverload)), .init("capacity", capacity),
-            .init("from", from), .init("mix", mix),
+            .init("from", from), .init("until", until?.timeText), .init("mix", mix),
             .init("warmUp", changed(\.warmUp)?.timeText), .init("steady", steady.timeText),
             .init("for", seconds?.timeText), .init("payments", payments), .init("credits", changed(\.credits)),
             .init("authorise", changed(\.authorise)), .init("batch", changed(\.batch)),

@@ -32,6 +32,8 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var capacity: Int?
         /// Another rate for the warm-up and the baseline, so that the load takes a step.
         package var from: Int?
+        /// When the load falls to a quarter of its rate, in seconds. So a run shows the recovery from an overload.
+        package var until: Double?
         /// `transfers` (no authorisation) or `clearing` (most payments need it).
         package var mix = "transfers"
         package var credits = "mix"

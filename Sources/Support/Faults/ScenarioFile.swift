@@ -118,9 +118,8 @@ package enum ScenarioFile {
     private static func load(_ value: YAMLValue, _ defaults: Scenario.Load) throws(ConfigurationError) -> Scenario.Load
     {
         let keys = [
-            "rate", "overload", "capacity", "from", "mix", "credits", "authorise", "warmUp", "steady", "for",
-            "payments", "batch",
-            "connections", "inFlight", "perConnection", "perShard", "seed", "stored",
+            "rate", "overload", "capacity", "from", "until", "mix", "credits", "authorise", "warmUp", "steady", "for",
+            "payments", "batch", "connections", "inFlight", "perConnection", "perShard", "seed", "stored",
         ]
         let block = try value.block("'load'", keys: keys)
         func count(_ key: String, upTo most: Int = 1_000_000) throws(ConfigurationError) -> Int? {
@@ -145,6 +144,12 @@ package enum ScenarioFile {
         load.warmUp = try block["warmUp"]?.seconds("warmUp") ?? load.warmUp
         load.steady = try block["steady"]?.seconds("steady") ?? load.steady
         load.seconds = try block["for"]?.seconds("for")
+        if let until = block["until"], case let seconds = try until.seconds("until") {
+            guard load.rate != nil, seconds > load.steady, seconds < load.seconds ?? 0 else {
+                throw until.error("the rate cannot fall then", "give a 'rate', and a time between 'steady' and 'for'")
+            }
+            load.until = seconds
+        }
         load.payments = try block["payments"]?.number("payments", in: 1...1_000_000_000_000)
         load.stored = try count("stored", upTo: 10_000_000_000)
         load.batch = try count("batch", upTo: Limits.maximumRecords) ?? load.batch

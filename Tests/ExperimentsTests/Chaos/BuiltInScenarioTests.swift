@@ -26,6 +26,9 @@ struct BuiltInScenarioTests {
         #expect(load.plan(isOpen: true).totalSeconds > Scenario.Load.endless)
         load.from = 200
         #expect(load.plan(isOpen: false).steps == [.init(rate: 200, seconds: 7), .init(rate: 800, seconds: 15)])
+        var surge = Scenario.Load()
+        (surge.rate, surge.until, surge.seconds) = (800, 30, 37)
+        #expect(surge.plan(isOpen: false).steps == [.init(rate: 800, seconds: 30), .init(rate: 200, seconds: 7)])
         (load.rate, load.from) = (nil, nil)
         #expect(load.plan(isOpen: false) == .maximum(seconds: 22))
     }

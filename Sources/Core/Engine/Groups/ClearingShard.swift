@@ -224,7 +224,7 @@ final class ClearingShard {
         mayOweCredits = true
         guard group.isLeader else { return }
         afterApply(entry)
-        responseDelay.applied(through: ledger.nextOrdinal, responded: ledger.newestResponded, now: engine.now)
+        responseDelay.applied(through: ledger.nextOrdinal, responded: ledger.respondedSample, now: engine.now)
         availability.count(decisions, now: engine.now)
         for correction in ledger.corrections { emit(correction, in: engine) }
         while let (index, term, sealed) = proposed.first, index <= entry.index {

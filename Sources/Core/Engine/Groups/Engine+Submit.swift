@@ -152,14 +152,13 @@ extension Engine {
             return duplicateCheck.start(check, in: self)
         }
         release(request)
-        send(decisions, .submitReply, shard: shard.shard, delay: shard.responseDelay.milliseconds, to: request.reply)
+        send(decisions, .submitReply, of: shard, to: request.reply)
     }
 
-    func send(
-        _ decisions: ArraySlice<Decision>, _ type: FrameType, shard: ShardID, delay: UInt16 = 0, to reply: ReplyAddress
-    ) {
+    func send(_ decisions: ArraySlice<Decision>, _ type: FrameType, of shard: ClearingShard, to reply: ReplyAddress) {
         guard let connection = connections[reply.connection] else { return }
         if type == .submitReply { metrics.count(decisions) }
+        let (shard, delay) = (shard.shard, type == .submitReply ? shard.responseDelay.milliseconds : 0)
         connection.output.write { writer in
             decisions.withUnsafeBufferPointer {
                 Decisions.encode(type, request: reply.request, shard: shard, $0, responseDelay: delay, into: &writer)

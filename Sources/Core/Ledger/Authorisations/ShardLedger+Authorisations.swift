@@ -152,7 +152,7 @@ extension ShardLedger {
                 party.pointee.nextProbe = time + Limits.offlineProbeInterval
             }
         case .accept, .reject:
-            newestResponded.raise(to: reservation.ordinal)
+            if ordinal % 16 == 0 { respondedSample.append(reservation.ordinal) }
             if outcome == .debtorTimeout || outcome == .creditorTimeout { break }
             (party.pointee.lastResponse, party.pointee.nextProbe) = (ordinal, 0)
         default: break

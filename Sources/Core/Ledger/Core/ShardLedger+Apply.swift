@@ -29,7 +29,7 @@ extension ShardLedger {
         lastLedgerTime = header.ledgerTime
         appliedBytes += UInt64(payload.count)
         corrections.removeAll()
-        newestResponded = .zero
+        respondedSample.removeAll(keepingCapacity: true)
 
         if header.timeShift != 0 { shiftTimeouts(by: header.timeShift) }
         enter(header.windows)

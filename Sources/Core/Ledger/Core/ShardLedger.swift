@@ -73,8 +73,8 @@ package final class ShardLedger {
     /// Size of all entries that were ever applied, in bytes.
     package internal(set) var appliedBytes: UInt64 = 0
     package internal(set) var checkpointedBytes: UInt64 = 0
-    /// The newest request to which the last entry had a response; 0 = it had none. This is no part of the state.
-    package internal(set) var newestResponded = Ordinal.zero
+    /// About every 16th request to which the last entry had a response. This is no part of the state.
+    package internal(set) var respondedSample: [Ordinal] = []
     /// A hash over all applied entries and their decisions. Each entry adds to the hash of the entries before. Two
     /// replicas that have applied the same index can compare their ledgers with this hash at almost no cost.
     package internal(set) var runningHash: UInt64 = 0

@@ -32,20 +32,25 @@ extension Evaluation {
         private var collapse: [Finding] {
             guard run.scenario.forbidsCollapse else { return [] }
             let tenths = run.tenths.filter { !$0.isWarmUp && $0.end <= run.load.seconds + 0.05 }
-            let wanted = Double(min(run.rate, run.scenario.load.capacity ?? .max)) / 2
+            let until = run.scenario.load.until
+            func wanted(_ span: LoadInterval) -> Double {
+                let rate = span.end > until ?? .infinity ? run.rate / 4 : run.rate
+                return Double(min(rate, run.scenario.load.capacity ?? .max)) / 2
+            }
             var texts: [String] = []
             let spans = tenths.indices.compactMap { first -> LoadInterval? in
                 let last = tenths[first...].firstIndex { $0.end - tenths[first].end + tenths[first].seconds >= 3 }
                 return last.map { LoadInterval(joining: Array(tenths[first...$0]), number: 0) }
             }
-            if let worst = spans.min(by: { $0.servedPerSecond < $1.servedPerSecond }), worst.servedPerSecond < wanted {
+            let low = spans.filter { $0.servedPerSecond < wanted($0) }
+            if let worst = low.min(by: { $0.servedPerSecond < $1.servedPerSecond }) {
                 texts.append(
                     "only \(Int(worst.servedPerSecond).grouped) TPS were served in the 3 s before "
-                        + "\(Fixed(worst.end, 1)) s; the limit is \(Int(wanted).grouped)")
+                        + "\(Fixed(worst.end, 1)) s; the limit is \(Int(wanted(worst)).grouped)")
             }
             let failed = run.load.availability.unserved.filter { [.unknown, .bankBlamed].contains($0.key) }
             if let causes = Availability(unserved: failed).causes { texts.append("payments failed: \(causes)") }
-            let healed = run.faults.compactMap(\.end).max() ?? 0
+            let healed = max(run.faults.compactMap(\.end).max() ?? 0, until ?? 0)
             let p99 = tenths.filter { $0.end > healed + 5 && $0.end <= healed + 6 }.map(\.p99Ms).median ?? 0
             if p99 >= 1_000, !run.ignoresTimes {
                 texts.append("5 s after the last healing, p99 was \(Fixed(p99 / 1_000)) s; the limit is 1 s")

@@ -138,10 +138,13 @@ extension Scenario.Load {
     package func plan(isOpen: Bool) -> LoadPlan {
         let end = isOpen || payments != nil ? Self.endless : seconds ?? Self.endless
         let rate = rate.map { Double($0) }
-        guard let from, end > steady else { return LoadPlan(steps: [.init(rate: rate, seconds: warmUp + end)]) }
-        return LoadPlan(steps: [
-            .init(rate: Double(from), seconds: warmUp + steady), .init(rate: rate, seconds: end - steady),
-        ])
+        let fall = min(until ?? end, end)
+        var steps = [LoadPlan.Step(rate: rate, seconds: warmUp + fall)]
+        if let from, fall > steady {
+            steps = [.init(rate: Double(from), seconds: warmUp + steady), .init(rate: rate, seconds: fall - steady)]
+        }
+        if fall < end { steps.append(.init(rate: rate.map { $0 / 4 }, seconds: end - fall)) }
+        return LoadPlan(steps: steps)
     }
 
     func configure(_ load: inout LoadConfiguration) {

@@ -42,7 +42,7 @@ extension Scenario {
     private var trial: Scenario {
         var trial = self
         (trial.steps, trial.gateways) = ([], nil)
-        (trial.load.rate, trial.load.percent, trial.load.from) = (nil, nil, nil)
+        (trial.load.rate, trial.load.percent, trial.load.from, trial.load.until) = (nil, nil, nil, nil)
         // A shorter trial would end before the first checkpoints, which the run has to pay for.
         (trial.load.warmUp, trial.load.seconds, trial.load.payments, trial.load.stored) = (2, 8, nil, nil)
         // With more in flight, authorisation requests would time out in the queues of a slow cluster.
