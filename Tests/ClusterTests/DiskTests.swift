@@ -164,7 +164,7 @@ extension RealProcesses {
     }
 
     @Test func aDiskThatIsTooSmallIsFoundBeforeTheStart() throws {
-        let cluster = try LocalCluster(diskMegabytes: 1_200)
+        let cluster = try LocalCluster(diskMegabytes: 1_100)
         defer { cluster.end() }
         let refused = try cluster.run("cluster", "up", "--detach", "--nodes", "1", "--shards", "1", "--replicas", "1")
         #expect(refused.code == 78 && refused.error.contains("the disk of node 1 is too small"), "\(refused)")

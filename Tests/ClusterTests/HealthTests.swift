@@ -125,14 +125,11 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "restart", "2,3"])
         try eventually("another payment takes its place") { try cluster.submit(Payment(sequence: 2)).code == 0 }
         try cluster.restart(.node(1))
-        let halted = "its log contradicts what was committed"
         // The recovery of node 3 has added entries to the directory too.
-        try cluster.awaitHealth("degraded: node 1 is not voting in the directory and shard 1\n  \(halted):", code: 4)
-        try cluster.expectOut(1, of: ["directory", "1"], why: halted)
-        #expect(cluster.log(of: 1).contains("event=replica_halted"))
-        // The status names this command.
-        try cluster.mustRun(["cluster", "restart", "1", "--wipe"])
-        try cluster.awaitHealth("healthy: ", code: 0)
+        try cluster.awaitHealth("degraded: node 1 is not voting in the directory", code: 4)
+        try eventually("both replicas halt") { cluster.log(of: 1).ranges(of: "event=replica_halted").count == 2 }
+        let health = try cluster.page("/healthz", of: 1)
+        #expect(health.contains(" 503 ") && health.ranges(of: "committed entries differ").count == 2, "\(health)")
     }
 }
 

@@ -86,7 +86,7 @@ extension RealProcesses {
 
         #expect(try cluster.run("cluster", "recover").out.contains("given up on"))
         try cluster.mustRun(["cluster", "recover", "--accept-loss"])
-        #expect(try cluster.run("settle").error.contains("settle --confirm"))
+        try cluster.settleDifference()
         try cluster.kill(.node(1))
         try files.moveItem(atPath: "\(cluster.path)/node-1/data", toPath: "\(cluster.root)/kept")
         try cluster.restart(.node(1))

@@ -15,7 +15,7 @@ extension RealProcesses {
             guard up.error.contains("running: nodes 1, 2.") else { return false }
             return try cluster.status().shards.allSatisfy { $0.leader != nil }
         }
-        #expect(up.error.contains("cluster restart 3 --wipe"))
+        #expect(up.error.contains("to a safe place; suanpan cluster restart 3"))
         let back = try cluster.run("cluster", "restart", "3", "--wipe")
         #expect(back.code == 0, "\(back)")
         up.signal(SIGINT)

@@ -148,7 +148,7 @@ extension RealProcesses {
         // A disk that is found again contradicts the shards.
         try FileManager.default.moveItem(atPath: moved, toPath: data)
         let found = try cluster.run("cluster", "restart", "1")
-        #expect(found.code == 78 && found.error.contains("suanpan cluster restart 1 --wipe"), "\(found)")
+        #expect(found.code == 78 && found.error.contains("to a safe place; suanpan cluster restart 1"), "\(found)")
         try cluster.mustRun(["cluster", "restart", "1", "--wipe"])
         try cluster.restart(.node(2))
         try cluster.awaitHealth("healthy: ", code: 0)
@@ -158,7 +158,7 @@ extension RealProcesses {
 }
 
 extension LocalCluster {
-    fileprivate func settleDifference() throws {
+    func settleDifference() throws {
         let shown = try run("settle")
         let digest = try #require(shown.error.firstMatch(of: /settle --confirm (\w+)/), "\(shown)").1
         try mustRun(["settle", "--confirm", "\(digest)"])

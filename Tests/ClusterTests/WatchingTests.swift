@@ -73,7 +73,7 @@ extension RealProcesses {
         let silent = Metric.all.filter { !seen.isSuperset(of: $0.samples) }
         let rare = [
             "suanpan_fault_active", "suanpan_clock_offset_seconds", "suanpan_shard_blocked", "suanpan_node_state",
-            "suanpan_move_progress_ratio", "suanpan_stranded_replicas",
+            "suanpan_move_progress_ratio", "suanpan_stranded_replicas", "suanpan_fork_index",
         ]
         #expect(silent.allSatisfy { rare.contains($0.name) }, "no values: \(silent)")
 

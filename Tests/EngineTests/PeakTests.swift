@@ -67,6 +67,7 @@ struct PeakTests {
 
     @Test func everyReplyHasTheDelayOfThePromptBanks() throws {
         let scenario = try Scenario(shards: 1)
+        _ = try scenario.pay(900...900)
         let requests = (1...129).map { scenario.payment($0, from: 0, to: 1, amount: 1).withAuthorisation() }
         _ = scenario.submit(Array(requests[..<64]))
         scenario.cluster.run(milliseconds: 600)

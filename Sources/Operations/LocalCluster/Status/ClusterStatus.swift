@@ -233,9 +233,11 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
             let view = reports.first { $0.node == group.leader }?.shards.first { $0.id == group.id }
             return (view?.blockers ?? []).map { (group.id, $0) }
         }
-        var found = Blocker.Kind.allCases.compactMap { kind -> Blocked? in
+        var found = Blocker.Kind.allCases.flatMap { kind -> [Blocked] in
             let same = reported.filter { $0.blocker.kind == kind }
-            return same.first.map { Blocked(shards: same.map(\.shard), $0.blocker) }
+            // Each fork has its own entry and nodes.
+            if kind == .forked { return same.map { Blocked(shards: [$0.shard], $0.blocker) } }
+            return same.prefix(1).map { Blocked(shards: same.map(\.shard), $0.blocker) }
         }
         let jumped = reports.filter { $0.clockJumpSeconds != 0 }
         if let first = jumped.first {

@@ -139,10 +139,12 @@ extension Supervisor {
         // A paused process receives SIGTERM only after it continues.
         signal(processes.map(\.name), SIGCONT)
         signal(processes.map(\.name), SIGTERM)
-        var left: [ChildStatus] { processes.filter { unreaped.contains($0.pid) } }
         let ends = processes.compactMap { watchers[$0.name] }
-        _ = try? await waitUntil(every: .milliseconds(10), for: program.stopTimeout) { left.isEmpty }
-        let late = left
+        _ = try? await waitUntil(every: .milliseconds(10), for: program.stopTimeout) {
+            // The closure runs on the actor only because it uses the actor directly, and not through a local getter.
+            unreaped.isDisjoint(with: processes.map(\.pid))
+        }
+        let late = processes.filter { unreaped.contains($0.pid) }
         signal(late.map(\.name), SIGKILL)
         for end in ends { await end.value }
         return late
