@@ -15,6 +15,8 @@ package enum WorldScript: String, CaseIterable, Sendable {
     case repairedReplicaRestarts
     /// A leader loses its log, and keeps a checkpoint of the present term.
     case onlyCheckpointsRemain
+    /// The leader dies, and the only other replica with its last entries starts on an old image of its disk.
+    case oldImageMeetsLaggard
     /// The runs of a leader vanish while it uses them.
     case leaderLosesRuns
     /// A replica without runs wins an election.
@@ -39,7 +41,7 @@ extension WorldParameters {
             nodes = 1
             replicas = 1
             spares = 1
-        case .staleLeaderReturns: break
+        case .staleLeaderReturns, .oldImageMeetsLaggard: break
         case .leaderInheritsMove: spares = 1
         case .moveAfterCompaction:
             spares = 1

@@ -144,15 +144,19 @@ extension World {
         heal(fault) { [unowned self] in
             let peers = machines.filter { $0 !== victim && $0.isInstalled }
             guard !isHealing, !disaster.isOpen, victim.life == life, map.number == mapNumber, isWhole(victim),
-                victims.contains(victim.position),
-                peers.allSatisfy({ $0.engine?.knownLogEnd(of: replica) ?? end > end })
+                victims.contains(victim.position), unnoticedImage == nil,
+                peers.allSatisfy({ $0.knowsLog(of: replica, beyond: end) })
             else { return }
-            crash(victim, power: true, downFor: 50_000)
-            victim.disk = image
-            checker.copiedBackAlone(replica, image)
-            noteDamage(of: victim, .oldImage, "copied back")
-            unnoticedImage = victim
+            restart(victim, as: replica, on: image)
         }
+    }
+
+    func restart(_ victim: Machine, as replica: ReplicaID, on image: SimulatedDisk) {
+        crash(victim, power: true, downFor: 50_000)
+        victim.disk = image
+        checker.copiedBackAlone(replica, image)
+        noteDamage(of: victim, .oldImage, "copied back")
+        unnoticedImage = victim
     }
 
     /// A process is about to end, and forgets what it knows of its peers' disks. An old image that has not been noticed
@@ -273,5 +277,12 @@ extension World {
         let recent = office.workload.recent
         checker.products.doubtBills(through: recent.bills.last?.number ?? 0)
         recent.accepted = LatestRecords()
+    }
+}
+
+extension Machine {
+    /// Whether this node would notice that a peer starts with a log that ends here. A start adds a few pages to a log.
+    func knowsLog(of replica: ReplicaID, beyond end: LogAddress) -> Bool {
+        engine?.knownLogEnd(of: replica).map { $0.rawValue > end.rawValue + 16_384 } ?? false
     }
 }

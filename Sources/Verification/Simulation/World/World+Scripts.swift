@@ -23,6 +23,7 @@ extension World {
             case .moveAfterCompaction: try moveCompactedShard()
             case .repairedReplicaRestarts: try restartAroundRepair()
             case .onlyCheckpointsRemain: try eraseLogOfLeader()
+            case .oldImageMeetsLaggard: try copyBackBesideLaggard()
             case .leaderLosesRuns: try eraseRunsOfLeader()
             case .replicaWithoutRunsLeads: try electReplicaWithoutRuns()
             case .creditsOvertakeCutOff: try delayCutOffs()
@@ -52,7 +53,7 @@ extension World {
     }
 
     /// The node's replica of the shard; `nil` if it does not run.
-    private func raft(on machine: Machine) -> RaftInspection? {
+    private func raft(on machine: Machine, of shard: ShardID = ShardID(1)) -> RaftInspection? {
         guard let engine = machine.engine, engine.isRunning else { return nil }
         return (0..<engine.inspectedGroups).lazy.map(engine.inspectGroup).first { $0.shard == shard }?.raft
     }
@@ -181,7 +182,26 @@ extension World {
         try wait("the entry is repaired") { victim.engine?.metrics.repairedEntries ?? 0 > 0 && isWhole(victim) }
         // In half of the worlds a new segment begins meanwhile.
         try waitForDecisions(parameters.draws.pick("decisions after the repair", [10, 500]))
+        // The checker expects little of a disk that was damaged, and the leader would send lost entries again.
+        let durable = raft(on: victim, of: .directory)!.durableIndex
         crash(victim, power: false, downFor: 1_000)
+        try wait("the replica runs") { raft(on: victim) != nil }
+        if case let last = raft(on: victim, of: .directory)!.lastIndex, last < durable {
+            checker.report(KeptOverRestarts.self, "the repaired log ended at \(durable), and now at \(last)")
+        }
+    }
+
+    private func copyBackBesideLaggard() throws(MissedEvent) {
+        let leader = try waitForLeader()
+        let (victim, laggard) = (machines[(leader.position + 1) % 3], machines[(leader.position + 2) % 3])
+        let (replica, image, end) = (victim.replica!, victim.disk.image(), victim.engine!.logEndAddress)
+        try wait("a peer knows a longer log") { laggard.knowsLog(of: replica, beyond: end) }
+        separate(laggard, from: [leader])
+        try waitForDecisions(20)
+        crash(leader, power: true, downFor: nil)
+        restart(victim, as: replica, on: image)
+        // The two must not elect a leader in this time.
+        _ = run(until: now + 2_000_000)
     }
 
     private func eraseLogOfLeader() throws(MissedEvent) {
