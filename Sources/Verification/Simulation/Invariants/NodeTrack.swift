@@ -129,10 +129,12 @@ final class NodeTrack {
         return !hasBegun[shard]
     }
 
-    /// Remembers the last entries of the log, because the disk is about to be damaged.
+    /// Remembers the last entries of the log, because the disk is about to be damaged. Those that wait for their sync
+    /// count too: damage right before them hides them from the next scan.
     func noteHeld() {
         for shard in heldWhenHarmed.indices {
-            heldWhenHarmed[shard] = max(heldWhenHarmed[shard], log.last(of: ShardID(UInt16(shard))))
+            let written = LogIndex(UInt64(given[shard].indices.last ?? 0))
+            heldWhenHarmed[shard] = max(heldWhenHarmed[shard], log.last(of: ShardID(UInt16(shard))), written)
         }
     }
 
