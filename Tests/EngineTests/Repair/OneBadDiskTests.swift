@@ -62,6 +62,33 @@ struct OneBadDiskTests {
         if nodes > 1 { runs.cluster.expect(engine.metrics.backfilledEntries == 1) }
         #expect(try runs.leader === leader && engine.metrics.elections == elections)
     }
+
+    @Test("the directory's leader goes on leading with a damaged entry that a checkpoint covers", arguments: [1, 3])
+    func oldDamageOfTheDirectory(nodes: Int) throws {
+        let runs = try RunScenario(nodes: nodes)
+        let cluster = runs.cluster
+        for number: UInt64 in 1...200 {
+            let shop = Merchant(
+                id: MerchantID(number), acquirer: ParticipantID(1), account: 1, category: 1, name: "Shop",
+                city: "Hangzhou")
+            runs.scenario.change([.merchant(shop)])
+            cluster.run(milliseconds: 10)
+        }
+        let node = try #require(cluster.leader(of: .directory))
+        let (leader, engine) = (cluster.machine(node), try #require(cluster.machine(node).engine))
+        let elections = engine.metrics.elections
+        leader.disk.flip(
+            .segment(1), at: try #require(leader.disk.bytes(.segment(1)).firstRange(of: "Shop".utf8)).lowerBound)
+        _ = engine.scrubber.hurry()
+        for _ in 1...300 {
+            cluster.run(milliseconds: 10)
+            try #require(cluster.leader(of: .directory) == node)
+        }
+        #expect(leader.has(.damagedRecords) && engine.metrics.elections == elections)
+        cluster.kill(node, power: true)
+        cluster.start(node)
+        cluster.expect(cluster.allGroupsAreLed && cluster.isLevel)
+    }
 }
 
 extension MemoryDisk {

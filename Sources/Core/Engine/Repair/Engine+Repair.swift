@@ -30,12 +30,12 @@ extension Engine {
     }
 
     /// If a checkpoint covers unreadable entries, starts the log after it, as the next start of the node would do. Raft
-    /// needs no such entry, so the replica goes on voting and leading, and the backfill fetches them. The directory
-    /// has no backfill.
+    /// needs no such entry, so the replica goes on voting and leading. The backfill fetches those that the retained
+    /// days need. The directory's checkpoint has all that its entries said.
     ///
     /// - Returns: whether Raft need not know of the damage.
     private func leaveToBackfill(through: LogIndex, of group: Group) -> Bool {
-        guard group.clearing != nil, group.raft.holeIndex == nil, !group.lacksState, through >= group.raft.firstIndex,
+        guard group.raft.holeIndex == nil, !group.lacksState, through >= group.raft.firstIndex,
             let checkpoint = checkpoint(covering: through, of: group)
         else { return through < group.raft.firstIndex }
         log.appendLogStart(
