@@ -11,6 +11,8 @@ extension World {
 
     func expectService(of payment: Instruction) {
         guard payment.act == .payment, checker.refusedForGood.attempts(payment.id) == 1 else { return }
+        // Once a payment of a later day is in doubt, the client rightly takes `dayNotOpen` for no decision.
+        guard payment.id.day <= day else { return }
         // A payment with an `acceptBy` may leave its bank hardly any time.
         let hasPromptBank = parameters.hasPromptBanks && payment.acceptBy == 0
         service.sent(payment.id, to: topology.slots.route(payment.id), hasPromptBank: hasPromptBank, at: now)
