@@ -27,15 +27,16 @@ let sources: [Target] = [
     // Text, configuration, databases and the C libraries.
     systemLibrary("Support/CEmbedded"),
     cLibrary("Support/CEmbeddedFiles", headers: ".", exclude: ["console", "gateway"]),
+    systemLibrary("Support/CJansson", pkgConfig: "jansson", apt: "libjansson-dev"),
     systemLibrary("Support/CLibPQ", pkgConfig: "libpq", apt: "libpq-dev"),
     systemLibrary("Support/CLibXML2", pkgConfig: "libxml-2.0", apt: "libxml2-dev"),
     systemLibrary("Support/COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
     cLibrary("Support/CPlatform"),
     systemLibrary("Support/CQREncode", pkgConfig: "libqrencode", apt: "libqrencode-dev"),
     systemLibrary("Support/CSQLite", pkgConfig: "sqlite3", apt: "libsqlite3-dev"),
-    library("Support/Text", imports: "ClearingModel"),
+    library("Support/Text", imports: "CJansson", "ClearingModel"),
     library("Support/Digests", imports: "COpenSSL", "ClearingModel"),
-    library("Support/SQL", imports: "CLibPQ", "CSQLite"),
+    library("Support/SQL", imports: "CLibPQ", "CSQLite", "DequeModule"),
     coldLibrary("Support/Reports", imports: "Text"),
     library("Support/Embedded", imports: "CEmbedded", "Text", "Mustache"),
     coldLibrary("Support/Configuration", imports: "ClearingModel", "Text", "Yams"),
@@ -65,12 +66,12 @@ let sources: [Target] = [
     library(
         "Services/Node", imports: "CPlatform", "ClearingModel", "Engine", "FileFormats", "HTTP", "LogStore", "Meters",
         "Service", "TLS", "Text", "Wire", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"),
-    library("Services/GatewayModel", imports: "ClearingModel", "Codes", "Digests", "Text"),
-    library("Services/GatewayStore", imports: "ClearingModel", "ClientCore", "Digests", "SQL", "Wire"),
+    library("Services/GatewayModel", imports: "ClearingModel", "Codes", "Digests", "ISO20022", "Text"),
+    library("Services/GatewayStore", imports: "ClearingModel", "ClientCore", "Digests", "SQL", "Wire", "DequeModule"),
     library(
         "Services/Gateway", imports: "CPlatform", "ClearingModel", "ClientCore", "Codes", "Digests", "Embedded", "FX",
         "GatewayModel", "GatewayStore", "HTTP", "ISO20022", "Meters", "SQL", "Settlement", "SuanpanClient", "TLS",
-        "Text", "Wire", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "ServiceLifecycle"),
+        "Text", "Wire", "DequeModule", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "ServiceLifecycle"),
     coldLibrary(
         "Services/Cards", imports: "ClearingModel", "HTTP", "Meters", "SQL", "SuanpanClient", "TLS", "Text", "Wire",
         "DequeModule", "Logging", "NIOCore", "NIOPosix"),
@@ -236,6 +237,14 @@ let package = Package(
     ],
     targets: sources + tests.filter { !$0.isTest || selectedTests?.contains($0.name) ?? true }
 )
+
+// libFuzzer brings its own `main`, so no other build can link this program.
+if Context.environment["SUANPAN_BUILD"] == "fuzz" {
+    package.targets.append(
+        .executableTarget(
+            name: module("Fuzzer"), dependencies: ["GatewayModel", "Settlement"].map(dependency), path: "Tests/Fuzzer",
+            exclude: ["Seeds"], swiftSettings: [.unsafeFlags(["-parse-as-library"])]))
+}
 
 // SwiftPM rebuilds a target only if a direct dependency has changed. So each target also depends on what its
 // dependencies use. Otherwise an incremental build could link two layouts of one type, and corrupt memory.

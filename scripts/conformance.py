@@ -22,7 +22,7 @@ ISO = "urn:iso:std:iso:20022:tech:xsd:"
 # Two organisations. Each has one BIC, and is a participant in each currency.
 PAYER, PAYEE = "PAYRUS33", "PAYEUS33"
 BANKS = {"USD": (4101, 4102), "GBP": (4103, 4104), "SGD": (4105, 4106)}
-SUPPORTED = ["pacs.008.001.08", "pacs.002.001.10", "pacs.004.001.10", "pacs.028.001.03"]
+SUPPORTED = ["pacs.008.001.08", "pacs.002.001.10", "pacs.004.001.09", "pacs.004.001.10", "pacs.028.001.03"]
 written = collections.defaultdict(list)
 
 
@@ -106,7 +106,8 @@ def replaced(text, name, content):
 
 
 def adapted(text, sender, receiver, uetr):
-    """A sample with the agents and the date of the cluster. Many samples have the same UETR, so each gets its own."""
+    """A sample with the agents and the date of the cluster. Many samples have the same ids, so each gets its own."""
+    text = replaced(text, "MsgId", uetr[:35])
     for name, bic in [("InstgAgt", sender), ("InstdAgt", receiver)]:
         text = replaced(text, name, f"<FinInstnId><BICFI>{bic}</BICFI></FinInstnId>")
     for name, content in [("IntrBkSttlmDt", DATE), ("OrgnlIntrBkSttlmDt", DATE), ("UETR", uetr), ("OrgnlUETR", uetr)]:
@@ -114,13 +115,23 @@ def adapted(text, sender, receiver, uetr):
     return text
 
 
-def transfer(uetr, amount, transaction="1", end_to_end="1"):
+def with_check_digits(text):
+    """Mends each IBAN, by ISO 13616."""
+    def mended(found):
+        number = int("".join(str(int(sign, 36)) for sign in found[2] + found[1] + "00"))
+        return f"IBAN>{found[1]}{98 - number % 97:02}{found[2]}<"
+    return re.sub(r"IBAN>([A-Z]{2})\d\d(\w+)<", mended, text)
+
+
+def transfer(uetr, amount, currency="USD", transaction="1", end_to_end="1"):
     agent = "<{0}><FinInstnId><BICFI>{1}</BICFI></FinInstnId></{0}>".format
-    return f"""<Document xmlns="{ISO}pacs.008.001.08"><FIToFICstmrCdtTrf><GrpHdr><MsgId>1</MsgId>
+    return f"""<Document xmlns="{ISO}pacs.008.001.08"><FIToFICstmrCdtTrf><GrpHdr>
+        <MsgId>{str(uetr)[:35]}</MsgId>
         <CreDtTm>{DATE}T00:00:00Z</CreDtTm><NbOfTxs>1</NbOfTxs><SttlmInf><SttlmMtd>CLRG</SttlmMtd></SttlmInf></GrpHdr>
         <CdtTrfTxInf><PmtId><EndToEndId>{end_to_end}</EndToEndId><TxId>{transaction}</TxId>
         <UETR>{uetr}</UETR></PmtId>
-        <IntrBkSttlmAmt Ccy="USD">{amount}</IntrBkSttlmAmt><IntrBkSttlmDt>{DATE}</IntrBkSttlmDt><ChrgBr>SLEV</ChrgBr>
+        <IntrBkSttlmAmt Ccy="{currency}">{amount}</IntrBkSttlmAmt><IntrBkSttlmDt>{DATE}</IntrBkSttlmDt>
+        <ChrgBr>SLEV</ChrgBr>
         <Dbtr/>{agent("DbtrAgt", PAYER)}{agent("CdtrAgt", PAYEE)}<Cdtr/></CdtTrfTxInf></FIToFICstmrCdtTrf></Document>"""
 
 
@@ -147,7 +158,8 @@ def check_sample(row):
     sample = (DATA / "messages" / name).read_text(encoding="utf-8")
     uetr = str(uuid.UUID(bytes=hashlib.sha256(name.encode()).digest()[:16], version=4))
     currency = re.search(r'IntrBkSttlmAmt Ccy="(\w+)"', sample)
-    payer, payee = BANKS[currency[1] if currency and kind in SUPPORTED else "USD"]
+    currency = currency[1] if currency and kind in SUPPORTED else "USD"
+    payer, payee = BANKS[currency]
     if kind not in SUPPORTED:
         expected = "FF01" if kind.startswith("head") else "notSupported"
         expect(send(payer, sample), expected, name)
@@ -160,18 +172,24 @@ def check_sample(row):
         return "AM18"
     expect(send(payer, sample), "DNOR", f"{name} with its own agents")
     if kind == "pacs.008.001.08":
-        message = adapted(sample, PAYER, PAYEE, uetr)
+        stated = adapted(sample, PAYER, PAYEE, uetr)
+        message = with_check_digits(stated)
+        if message != stated:
+            expect(send(payer, stated), "AC01", f"{name} with its wrong IBAN")
         expect(send(payer, message), "PDNG", name)
         expect(leaves(approve(payee, uetr)), leaves(message), f"what the creditor gets of {name}")
         expect(send(payer, message), "ACSP", f"the retry of {name}")
-        return "paid"
+        return "paid" if message == stated else "paid with a mended IBAN"
     # The other samples are about a payment, which comes first.
-    amount = field(sample, "RtrdIntrBkSttlmAmt") or field(sample, "IntrBkSttlmAmt") or "1.00"
+    amounts = [field(sample, f"{prefix}IntrBkSttlmAmt") for prefix in ["Orgnl", "Rtrd", ""]]
+    amount = next(filter(None, amounts), "1.00")
     references = [field(sample, name) or "1" for name in ["OrgnlTxId", "OrgnlEndToEndId"]]
-    expect(send(payer, transfer(uetr, amount, *references)), "PDNG", f"the original of {name}")
+    expect(send(payer, transfer(uetr, amount, currency, *references)), "PDNG", f"the original of {name}")
     event(payee, "authorisationRequest", uetr)
     message = adapted(sample, PAYEE, PAYER, uetr)
-    if kind == "pacs.004.001.10":
+    if kind.startswith("pacs.004"):
+        # One sample returns a transfer between banks, which Suanpan does not clear.
+        message = message.replace(">MT205<", ">MT103<")
         expect(send(payee, message), "AG09", f"{name} before its original is accepted")
         approve(payee, uetr)
         expected = "ACSP"
@@ -179,7 +197,9 @@ def check_sample(row):
         # It is about a message that Suanpan does not clear, so it must not decide a payment with the same UETR.
         expected = "PDNG AG09"
     else:
-        expected = {"RJCT": "RJCT MS03", None: "PDNG"}.get(field(sample, "TxSts"), "ACSP")
+        tree = ElementTree.fromstring(sample.encode())
+        reason = [*texts(tree, "Rsn/Cd"), *texts(tree, "Rsn/Prtry"), "MS03"][0]
+        expected = {"RJCT": f"RJCT {reason}", None: "PDNG"}.get(field(sample, "TxSts"), "ACSP")
     expect(send(payee, message, wait=10), expected, name)
     expect(send(payee, message, wait=10), expected, f"the retry of {name}")
     return expected

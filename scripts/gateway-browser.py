@@ -42,7 +42,8 @@ def curl(bank, path, *more):
 
 def start_browser(bank):
     """The certificates are in a home of its own, so nothing stays on the machine."""
-    store = WORK / "home/.pki/nssdb"
+    home = WORK / f"home-{bank['participant']}"
+    store = home / ".pki/nssdb"
     store.mkdir(parents=True)
     run("certutil", "-N", "--empty-password", "-d", f"sql:{store}")
     run("certutil", "-A", "-n", "cluster", "-t", "C,,", "-i", Path(bank["p12"]).with_name("ca.pem"),
@@ -58,14 +59,14 @@ def start_browser(bank):
         "profile.content_settings.exceptions.auto_select_certificate": choice,
         "profile.default_content_setting_values.automatic_downloads": 1,
         "download.default_directory": str(WORK)})
-    service = Service(shutil.which("chromedriver"), env={**os.environ, "HOME": str(WORK / "home")})
+    service = Service(shutil.which("chromedriver"), env={**os.environ, "HOME": str(home)})
     browser = webdriver.Chrome(service=service, options=options)
     browser.set_page_load_timeout(30)
     return browser
 
 
 def write(name, *rows):
-    (WORK / name).write_text("\n".join([HEADER, *rows]), encoding="utf-8")
+    (WORK / name).write_text("\n".join([HEADER, *rows, ""]), encoding="utf-8")
     return WORK / name
 
 
@@ -98,25 +99,27 @@ def test(browser, bank, day):
     see(browser, "#batch-result", "may have lost digits")
     upload(browser, "#batch", write("wages.csv", good, f"{day},large,3002,7,Bo,60000.00,,,"))
     see(browser, "#batch-result", "2 payments, CNY 60,052.00")
+    see(browser, "#batch-result", "0012345678")
+    see(browser, "#batch-result", "Only CNY 50,000.00 are available")
     assert paid(bank) == 0, "a wrong file or a preview has paid"
-    click(browser, "#pay")
+    click(browser, ".pay")
     see(browser, "#batch-result", "Accepted: 1 payment, CNY 52.00")
     see(browser, "#events", "insufficientFunds")
-    assert "'=1+1" in download(browser, "#outcomes", "wages-outcomes.csv")
+    assert "'=1+1" in download(browser, "[name=outcomes]", "wages-outcomes.csv")
 
     # The clerk corrects the rejected row. Sent as yet another attempt, it needs a confirmation.
-    rejected = download(browser, "#rejected", "wages-rejected.csv").replace("60000.00", "6.00")
+    rejected = download(browser, "[name=rejected]", "wages-rejected.csv").replace("60000.00", "6.00")
     (WORK / "second.csv").write_text(rejected)
     upload(browser, "#batch", WORK / "second.csv")
-    see(browser, "#pay", "Pay CNY 6.00")
-    click(browser, "#pay")
+    see(browser, ".pay", "Pay CNY 6.00")
+    click(browser, ".pay")
     see(browser, "#batch-result", "Accepted: 1 payment, CNY 6.00")
     (WORK / "third.csv").write_text(rejected.replace(",2,insufficientFunds", ",3,"))
     upload(browser, "#batch", WORK / "third.csv")
     see(browser, "#batch-result", "were paid as")
-    assert find(browser, "#pay:disabled")
+    assert find(browser, ".pay:disabled")
     click(browser, "#batch-result [type=checkbox]")
-    click(browser, "#pay")
+    click(browser, ".pay")
     see(browser, "#batch-result", "Accepted: 1 payment, CNY 6.00")
 
     receive(bank, f"{day},<b>x</b>,{bank['participant']},1,Al,9.00,<script>alert(1)</script>,2,{HOSTILE}")
@@ -138,12 +141,57 @@ def test(browser, bank, day):
     click(browser, "#partial")
     upload(browser, "#own", WORK / "wages-outcomes.csv")
     see(browser, "#statement-result", "no difference")
+    test_forms(browser, bank, day)
     wrong = [error for error in errors(browser) if "status of 422" not in error]
     assert not wrong, f"something went wrong in the page: {wrong}"
 
     attack(browser, day)
-    assert paid(bank) == 6400, "a page of another origin has paid"
+    assert paid(bank) == 6400 + 700 + 250 + 400, "a page of another origin has paid"
+    test_deposit()
     print("The gateway's page works.")
+
+
+def fill(browser, form, **fields):
+    for name, text in fields.items():
+        field = find(browser, f"#{form} [name={name}]")[0]
+        field.clear()
+        field.send_keys(text)
+    click(browser, f"#{form} button")
+
+
+def test_forms(browser, bank, day):
+    (WORK / "cut.csv").write_text(f"{HEADER}\n{day},cut,3002,7,Bo,7.00,,,")
+    for total, words in [("70.00", "add up to 7.00"), ("7.00", "Accepted: 1 payment")]:
+        upload(browser, "#batch", WORK / "cut.csv")
+        see(browser, "#batch-result", "it may be cut")
+        assert find(browser, ".pay:disabled")
+        find(browser, ".short")[0].send_keys(total)
+        click(browser, ".pay")
+        see(browser, "#batch-result", words)
+
+    fill(browser, "single", creditor="3002", account="6222021234567890123", name='Li, "Wei"', amountDecimal="2.50",
+         reference="one")
+    see(browser, "#single-result", 'Li, "Wei"')
+    click(browser, ".pay")
+    see(browser, "#single-result", "Accepted: 1 payment, CNY 2.50")
+    payment = json.loads(curl(bank, f"payments/{bank['participant']}-{bank['participant']}-{day}-one"))
+    assert payment["creditor"]["account"] == "6222021234567890123", payment
+
+    see(browser, "#events", 'Li, "Wei"')
+    click(browser, "#events button")
+    fill(browser, "refund", amount="4", reference="back")
+    see(browser, "#refund-result", f"CNY 4.00 go back to {HOSTILE}")
+    click(browser, ".pay")
+    see(browser, "#refund-result", "Refunded: CNY 4.00")
+
+
+def test_deposit():
+    """Only a direct participant has deposits."""
+    sponsor = json.loads(run("suanpan", "gateway", "add", "3001", "--json"))
+    run("suanpan", "participants", "fund", "3001", "500.00")
+    with start_browser(sponsor) as browser:
+        browser.get(ADDRESS)
+        see(browser, "#events", "+500.00")
 
 
 def attack(browser, day):
@@ -169,8 +217,10 @@ def take_pictures(browser, bank, day, folder):
             for number, (name, amount) in enumerate([("Wang Fang", "5200.00"), ("Li Wei", "4875.50")], 1)]
     curl(bank, "batches", "--data-binary", f"@{write('wages.csv', *rows)}")
     run("suanpan", "window", "cut-off")
-    upload(browser, "#batch", write("pensions.csv", *[f"{day},{n},3002,{n},A,{n + 180}.40,,," for n in range(1, 49)]))
-    for selector, words in [("#pay", ""), ("#events", "Li Wei"), ("#statement", "")]:
+    upload(browser, "#batch", write("pensions.csv", *[
+        f"{day},pension-{number},3002,6222 0212 3456 {1200 + number},{name},{1800 + 45 * number}.40,Pension,,"
+        for number, name in enumerate(["Zhang Min", "Chen Jing", "Liu Yang"], 1)]))
+    for selector, words in [(".pay", ""), ("#events", "Li Wei"), ("#statement", "")]:
         see(browser, selector, words)
     for name, scheme, width in [("gateway", "light", 1080), ("dark", "dark", 1080), ("narrow", "light", 390)]:
         features = [{"name": "prefers-color-scheme", "value": scheme}]

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Lets other people's tools judge the gateway: schemathesis, Python's requests, Chromium, and a real PostgreSQL.
+# Lets other people's tools judge the gateway: schemathesis, generated clients, Chromium, and a real PostgreSQL.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 say() { printf '\n%(%T)T  %s\n' -1 "$*"; }
 
 say "The gateway's tests once more, with PostgreSQL as its store."
 scripts/with-postgres.sh scripts/swift.sh test GatewayStore,Cluster \
-    --filter 'GatewayStoreTests\.|/Gateway(Payment|Event)Tests\.swift'
+    --filter 'GatewayStoreTests\.|/Gateway(Payment|Event|Reference)Tests\.swift'
 export SUANPAN_BINARY=$PWD/.build/release/suanpan
-for judge in gateway-schemathesis.sh gateway-examples.sh gateway-browser.py; do
+for judge in gateway-schemathesis.sh gateway-examples.sh gateway-clients.sh gateway-browser.py; do
     say "scripts/$judge"
     scripts/with-gateway.sh "scripts/$judge"
 done

@@ -13,7 +13,7 @@ missing=()
 command -v git >/dev/null 2>&1 || missing+=(git ca-certificates)
 command -v pkg-config >/dev/null 2>&1 || missing+=(pkg-config)
 for library in 'openssl >= 3.0:libssl-dev' libxml-2.0:libxml2-dev libqrencode:libqrencode-dev sqlite3:libsqlite3-dev \
-    libpq:libpq-dev; do
+    libpq:libpq-dev jansson:libjansson-dev; do
     pkg-config --exists "${library%:*}" 2>/dev/null || missing+=("${library##*:}")
 done
 [ -e /usr/include/stdio.h ] || missing+=(libc6-dev)

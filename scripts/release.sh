@@ -23,7 +23,7 @@ strip --strip-debug -o "$suanpan" "$build/release/suanpan"
 # Debian 12 always has the first libraries. INSTALL.md names the packages of the others. Only what the program itself
 # needs counts: the packages bring what they need.
 known='ld-linux.*|lib(c|m)\.so\.6|libstdc\+\+\.so\.6|libgcc_s\.so\.1'
-known+='|lib(ssl|crypto)\.so\.3|libxml2\.so\.2|libqrencode\.so\.4|libsqlite3\.so\.0|libpq\.so\.5'
+known+='|lib(ssl|crypto)\.so\.3|libxml2\.so\.2|libqrencode\.so\.4|libsqlite3\.so\.0|libpq\.so\.5|libjansson\.so\.4'
 others=$(readelf --dynamic "$suanpan" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p' | grep -vxE "$known" || true)
 [ -z "$others" ] || fail "the instructions do not install these libraries:" $others
 # A newer system has newer functions in the same libraries. The program must not need them.
@@ -50,7 +50,7 @@ cat >"$manual/INSTALL.md" <<END
 
 Install it as root, on Debian 12 or newer:
 
-    apt-get install libssl3 libxml2 libqrencode4 libsqlite3-0 libpq5
+    apt-get install libssl3 libxml2 libqrencode4 libsqlite3-0 libpq5 libjansson4
     tar -xzf $name.tar.gz -C /usr/local --strip-components=1
 
 \`suanpan cluster up\` starts a cluster on this machine. \`suanpan --help\` lists all commands.

@@ -10,6 +10,7 @@
 #   none     .build/release       optimises all but the cold libraries of Package.swift
 #   --debug  .build/check/debug   optimises nothing, and compiles only the files that an edit affects
 #   --full   .build/full/release  optimises everything, and has debug information: for `make release` and for profiles
+#   --fuzz   .build/fuzz/debug    for scripts/fuzz.sh. Only a debug build checks the bounds of unsafe buffers
 set -euo pipefail
 cd "$(dirname "$0")/.."
 fail() { echo "$*" | fold --spaces >&2; exit 64; }
@@ -17,6 +18,7 @@ fail() { echo "$*" | fold --spaces >&2; exit 64; }
 case ${1:-} in
     --debug) SUANPAN_BUILD=debug scratch=.build/check configuration=debug information=none && shift ;;
     --full) SUANPAN_BUILD=full scratch=.build/full configuration=release information=dwarf && shift ;;
+    --fuzz) SUANPAN_BUILD=fuzz scratch=.build/fuzz configuration=debug information=none && shift ;;
     *) SUANPAN_BUILD=quick scratch=.build configuration=release information=none ;;
 esac
 # For Package.swift.

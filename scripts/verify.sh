@@ -18,6 +18,7 @@ declare -A paths=(
     [chaos]='Sources/(Support/Faults|Lab/Experiments/(Books|Chaos|Runner))/|cluster/scenarios/|scripts/chaos'
     [gateway]='Gateway|gateway|Cards|scripts/card|Support/SQL/|openapi'
     [conformance]='ISO20022|scripts/conformance'
+    [fuzz]='Tests/Fuzzer/|scripts/fuzz|Support/Text/(JSON|CSV)|XMLReader|CardMessage|FrameDecoder'
     [oversight]='Oversight|oversight|ArchiveRows|scripts/spark'
     [monitoring]='Console|console|monitoring|Metrics|scripts/browser'
     [library]='Sources/Client/|Tests/Consumer/|Package\.swift'
@@ -62,6 +63,7 @@ run_slice() {
             step 'the card link and pyiso8583' scripts/card-test.sh
             ;;
         conformance) skip_code=77 step 'ISO 20022 samples (SUANPAN_TEST_DATA)' scripts/conformance.sh ;;
+        fuzz) step 'the parsers under libFuzzer' scripts/fuzz.sh ;;
         oversight)
             step "the regulator's story" scripts/oversight.sh
             step 'the rules on Spark' scripts/spark-test.sh

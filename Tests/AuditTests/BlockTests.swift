@@ -30,7 +30,7 @@ struct BlockTests {
                 outcomes.insert(outcome)
             }
         }
-        #expect(outcomes == [.accepted, .reserved, .blockedByAuthority])
+        #expect(outcomes == [.accepted, .reserved, .blockedByAuthority, .accountMissing])
         for shard in 1...cluster.shardCount { cluster.sendDirectory(shard) }
         cluster.round()
     }

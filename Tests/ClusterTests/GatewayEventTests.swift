@@ -59,7 +59,7 @@ extension RealProcesses {
         let csv = try payee.get("/v1/statements/3002/1?format=csv").body
         let first = csv.split(separator: "\n")[1]
         #expect(first.hasPrefix("\(payer.id("rent")),credit,5200,CNY,3001,rent,"), "\(csv)")
-        #expect(first.hasSuffix("Z,1,0012345678,Zoë Müller,DE89370400440532013000,'=王小明,secret rent,"), "\(csv)")
+        #expect(first.contains("Z,1,'0012345678,Zoë Müller,DE89370400440532013000,'=王小明,secret rent,"), "\(csv)")
         let file = try cluster.file("statement.csv", csv)
         try cluster.mustRun(["window", "reconcile", file, "--participant", "3002", "--window", "1"])
         try cluster.mustRun(["window", "cut-off"])
@@ -170,6 +170,38 @@ extension RealProcesses {
         try shell("rm messages/filler")
         try eventually("a healthy gateway") { try payer.get("/healthz").status == 200 }
         #expect(try payer.transfer("full-\(number)", 6, to: 3002).outcome == "accepted")
+    }
+
+    @Test func aRefundWhoseOriginalNobodyKeepsNeedsAConfirmation() throws {
+        let cluster = try LocalCluster.up(
+            nodes: 1, shards: 1, gateways: 1, "--replicas", "1", "--retained-days", "1", "--allow-faults")
+        defer { cluster.end() }
+        let payer = try cluster.gateway(as: 3001)
+        #expect(try payer.transfer("old", 1, to: 18).outcome == "accepted")
+        try cluster.mustRun(["window", "cut-off"])
+        try cluster.mustRun(["settle"])
+        // The gateway's own clock stays, and it takes ids up to three days ahead.
+        let later = Payment(sequence: 1).id.day.next.next.next.compactText
+        var day = Payment(sequence: 1).id.day
+        for _ in 1...3 {
+            day = day.next
+            try cluster.mustRun(["cluster", "clock", "1", "--ahead", "24h"])
+            try cluster.restart(.node(1))
+            try eventually("the next day") { try payer.get("/v1/caller").json["day"] as? String == day.compactText }
+        }
+        try eventually("the first day's end") { try payer.get("/v1/payments/\(payer.id("old"))").status == 410 }
+        let invented = try cluster.gateway(as: 3002).refund(
+            payer.id("never"), as: "3002-3002-\(later)-1", isConfirmed: true)
+        #expect(invented.status == 404, "this inbox has the whole day")
+        let late = try cluster.addToGateway(18)
+        func refund(_ original: String, isConfirmed: Bool) throws -> [String: Any] {
+            try late.refund(payer.id(original), as: "18-18-\(later)-\(original)", isConfirmed: isConfirmed).json
+        }
+        #expect(try refund("old", isConfirmed: false)["code"] as? String == "originalUnverified")
+        #expect(try refund("old", isConfirmed: true)["unverified"] as? Bool == true)
+        try cluster.mustRun(["oversight", "block", "add", "18", "--account", "1"])
+        #expect(try refund("old", isConfirmed: false)["outcome"] as? String == "accepted", "a retry")
+        #expect(try refund("never", isConfirmed: true)["outcome"] as? String == "accountMissing")
     }
 }
 

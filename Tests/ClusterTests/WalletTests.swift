@@ -115,7 +115,7 @@ extension RealProcesses {
 }
 
 extension LocalCluster {
-    fileprivate func code(_ options: String...) throws -> String {
+    func code(_ options: String...) throws -> String {
         try #require(try mustRun(["qr", "make", "--merchant", "5005", "--json"] + options).json["code"] as? String)
     }
 }

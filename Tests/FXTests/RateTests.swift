@@ -143,5 +143,52 @@ import Testing
         #expect(file.refusal(at: time(10, 33))?.contains("line 4") == true)
         _ = try rates(after: Self.nine + Self.ten, at: time(10, 34))
         #expect(file.refusal(at: time(10, 35)) == nil)
+
+        _ = try rates(after: late + "2026-11-23T10:30:00Z,EUR,CNY,void,2026-11-23T10:00:00Z,,,", at: time(10, 36))
+        #expect(throws: QuoteError.noRate(from: eur, to: cny), "a void counts beside a wrong line") {
+            try file.table(at: time(10, 36)).quote(amount: 1, from: eur, to: cny, at: time(10, 36))
+        }
+    }
+
+    /// Which of the prices at 775, at 7,750 and at 800 the provider takes.
+    private func honoured(_ lines: String, at time: WallTime) throws -> [UInt64] {
+        let rates = try table(Self.nine + lines)
+        return [1_000, 100, 969].filter {
+            rates.refusal(ofPrice: $0, amount: 7_750, from: eur, to: cny, at: time) == nil
+        }
+    }
+
+    @Test func aJumpWaitsForItsConfirmationAndAVoidEndsItsQuotes() throws {
+        func ruling(_ word: String, at time: String) -> String {
+            "2026-11-23T\(time):00Z,EUR,CNY,\(word),2026-11-23T10:00:00Z,,,\n"
+        }
+        let typo = Self.ten.replacing("800", with: "7750")
+        let mended = Self.ten.replacing("10:00", with: "10:03")
+        #expect(try honoured(typo, at: time(10, 1)) == [1_000])
+        #expect(try honoured(typo + mended, at: time(10, 3)) == [1_000, 969])
+        let confirmed = typo + ruling("confirm", at: "10:01")
+        #expect(try honoured(confirmed, at: time(10)) == [1_000] && honoured(confirmed, at: time(10, 20)) == [100])
+        let voided = confirmed + ruling("void", at: "10:02")
+        #expect(try honoured(voided, at: time(10, 2, micros: -1)) == [1_000, 100])
+        #expect(try honoured(voided, at: time(10, 2)) == [1_000] && honoured(voided, at: time(10, 20)) == [])
+        #expect(try honoured(voided + mended, at: time(10, 3)) == [1_000, 969])
+        #expect(try honoured(Self.ten + mended + ruling("void", at: "09:59"), at: time(10, 1)) == [1_000])
+        try table(Self.nine + voided).check(continues: table(Self.nine + confirmed), usedUntil: time(10, 5))
+        #expect(throws: FileError.self) {
+            try table(Self.nine + confirmed).check(continues: table(Self.nine + typo), usedUntil: time(10, 5))
+        }
+        for wrong in [
+            ruling("void", at: "10:02"), typo + mended + ruling("confirm", at: "10:04"), "\(Self.ten.dropLast())",
+        ] {
+            #expect(throws: FileError.self) { try table(Self.nine + wrong) }
+        }
+    }
+
+    @Test(arguments: [
+        ("852,300", true), ("853,300", false), ("698,300", true), ("697,300", false), ("775,3000", false),
+    ])
+    func tenPercentIsTheLargestStep(terms: String, isInForce: Bool) throws {
+        let rates = try table(Self.nine + Self.ten.replacing("800,300", with: terms))
+        #expect(try rates.quote(amount: 1, from: eur, to: cny, at: time(11)).rate == rates.rates[isInForce ? 1 : 0])
     }
 }

@@ -25,7 +25,9 @@ struct RequestTests {
     }
 
     @Test func aCardNumberIsNoToken() {
-        let numbers = ["4111", "4111111111111111D2512", "VISA 4111 1111-1111 1", "x41111111111111112512"]
+        let numbers = [
+            "4111", "4111111111111111D2512", "VISA 4111 1111-1111 1", "x41111111111111112512", "x4111.1111.1111.1111",
+        ]
         for text in numbers { #expect(text.isCardNumber, "\(text)") }
         for text in ["tok_visitor", "tok_1", "tok_123456789012_3"] { #expect(!text.isCardNumber, "\(text)") }
     }
@@ -181,8 +183,44 @@ struct RequestTests {
         #expect(made.record.refund?.original == id.transaction && made.record.refund?.originalAmount == 5_200)
         #expect(Message(bytes: made.bytes, of: made.record, key: key)?.original == id)
         #expect(try refund(fields, of: nil).isRetry(of: made.record), "another gateway has forgotten the original")
-        #expect(pointers { try refund(fields.replacing("5200", with: "5201"), of: original) } == ["#/originalAmount"])
-        #expect(pointers { try refund(fields.replacing("CNY", with: "EUR"), of: original) } == ["#/currency"])
+        for (body, known, pointer) in [
+            (fields, original, nil), (fields.replacing("5200", with: "5201"), original, "#/originalAmount"),
+            (fields.replacing("CNY", with: "EUR"), original, "#/currency"), (fields, made.record, "#/original"),
+            (fields + #", "debtor": {"account": "7"}"#, original, "#/debtor/account"),
+            (fields + #", "creditor": {"account": "7"}"#, original, "#/creditor/account"),
+            (fields, nil, "#/confirmUnverified"), (fields + #", "confirmUnverified": true"#, nil, nil),
+        ] as [(String, Instruction?, String?)] {
+            let submission = try refund(body, of: known)
+            #expect(submission.objection?.errors.first?.pointer == pointer)
+            #expect(submission.record.isUnverifiedRefund == (known == nil))
+        }
         #expect(pointers { try refund(fields.replacing("1000", with: "5201"), of: nil) } == ["#/amount"])
+    }
+
+    @Test func allJSONPassesTheStrictReader() throws {
+        let trap = #"{"authorisationTimeout":0.\#(String(repeating: "0", count: 130))1e148}"#
+        #expect(pointers { try submission(trap) }?.contains("#/authorisationTimeout") == true)
+        #expect(throws: JSONError.self) { try JSON.decode([String: Int].self, from: trap.utf8) }
+        for text in [
+            #"{"a":1,"a":2}"#, #"{"a":1,"\u0061":2}"#, #"{"b":{"a":1,"a":null}}"#, #"{"a":1,}"#, #"{"a":1e999}"#,
+            #"{"a":01}"#, #"{"a":"\ud800"}"#, "{\"a\":1\0}", "{\0}\0", "\u{FEFF}{}", "{}{}",
+            String(repeating: "[", count: 9_000),
+        ] {
+            let problem = #expect(throws: Problem.self) { try Message(json: text.utf8) }
+            #expect(problem?.code == .malformed, "\(text)")
+            #expect(throws: JSONError.self) { try JSON.decode([String: Int].self, from: text.utf8) }
+        }
+        #expect(try JSON.decode([UInt64].self, from: "[18446744073709551615]".utf8) == [.max])
+    }
+
+    @Test func nullIsAbsent() throws {
+        let bare = #"{"amount": "1", "currency": "CNY", "creditor": {"participant": 2"#
+        let full = bare + #", "name": null}, "text": null, "code": null, "debtor": null}"#
+        #expect(try submission(full).record == submission(bare + "}}").record)
+    }
+
+    @Test(arguments: ["0012.345.678", "0012/345_678", "'0012345678", "(0012) 345,678"])
+    func punctuationMakesNoOtherAccount(account: String) {
+        #expect(key.token(of: account, at: ParticipantID(2)) == key.token(of: "0012345678", at: ParticipantID(2)))
     }
 }

@@ -33,7 +33,8 @@ extension Inbox {
         let range = Ordinal(ordinals.lowerBound)..<Ordinal(ordinals.upperBound)
         try await add(
             Batch(
-                for: participants, shard: ShardID(shard), ordinals: range, lines: lines, mayHaveGaps: mayHaveGaps,
+                for: participants, shard: ShardID(shard), ordinals: range, lines: lines,
+                gapsThrough: mayHaveGaps ? testDay : nil,
                 epoch: Epoch(epoch)),
             generation: coverage(of: participants).generation)
     }
@@ -165,11 +166,11 @@ final class InboxTests: Sendable {
     @Test func theLastReportsAreCopiedAgainInANewEpoch() async throws {
         let (inbox, home) = (try open(), topology.slots.home(of: two))
         let sums = SettlementRow(participant: two, currency: 156, credits: 5)
-        for window: UInt32 in [1, 70] { try await inbox.keep([sums], of: WindowID(window), on: testDay) }
+        for window: UInt32 in [1, 70] { try await inbox.keep([[sums]], of: WindowID(window), on: testDay) }
         try await inbox.enter(Epoch(1), of: home, for: [two], forks: Self.forks(in: 1, kept: [3]))
-        #expect(try await !inbox.keep([sums], of: WindowID(70), on: testDay))
+        #expect(try await !inbox.keep([[sums]], of: WindowID(70), on: testDay))
         #expect(try await inbox.lastReport(of: [two]) == WindowID(1))
-        #expect(try await inbox.keep([sums], of: WindowID(70), in: Epoch(1), on: testDay))
+        #expect(try await inbox.keep([[sums]], of: WindowID(70), in: Epoch(1), on: testDay))
     }
 
     @Test func aNewParticipantGetsNoEventBeforeItsHistory() async throws {
@@ -213,11 +214,12 @@ final class InboxTests: Sendable {
             late = try await inbox.page(of: two, after: early).next
             try await inbox.add([line(1_600)], 1_500..<1_700)
             let sums = SettlementRow(participant: two, currency: 156, credits: 1 << 70)
-            try await inbox.keep([sums], of: WindowID(1), on: testDay.before(1))
-            try await inbox.keep([sums], of: WindowID(2), on: testDay)
+            try await inbox.keep([[sums]], of: WindowID(1), on: testDay.before(1))
+            try await inbox.keep([[sums]], of: WindowID(2), on: testDay)
             try await inbox.delete(before: testDay)
             #expect(try await inbox.report(of: two, in: WindowID(1)) == nil)
-            #expect(try await inbox.report(of: two, in: WindowID(2)) == sums)
+            #expect(try await inbox.report(of: two, in: WindowID(2)) == [sums])
+            #expect(try await inbox.mayLack(testDay.before(1), of: two))
             #expect(try await inbox.lastReport(of: [two]) == WindowID(2))
             #expect(try await inbox.lastReport(of: [one, two]) == .zero)
         }
@@ -234,9 +236,9 @@ final class InboxTests: Sendable {
         let first = (0..<1_200).map { line($0, window: $0 < 1_100 ? 1 : 2) }
         try await inbox.add(first, 0..<1_200)
         try await inbox.add([line(7, shard: 2)], 0..<8, shard: 2)
-        let page = try await inbox.lines(of: two, in: WindowID(1), after: nil)
-        let rest = try await inbox.lines(of: two, in: WindowID(1), after: page.last)
-        #expect(page + rest == first.prefix(1_100) + [line(7, shard: 2)])
+        var read: [FeedLine] = []
+        for _ in 1...4 { read += try await inbox.lines(of: two, in: WindowID(1), shard: ShardID(1), after: read.last) }
+        #expect(read == Array(first.prefix(1_100)))
         #expect(try await inbox.lines(of: two, sequences: [7, 7, 5_000, .max]) == [line(7), line(7, shard: 2)])
         #expect(try await inbox.lines(of: three, sequences: [7]).isEmpty)
         let newest = try await inbox.page(of: two, last: 2)
@@ -260,7 +262,7 @@ final class InboxTests: Sendable {
         let before = try await inbox.coverage(of: [two])
         try FileManager.default.removeItem(atPath: "\(folder.path)/inbox")
         let batch = Inbox.Batch(
-            for: [two], shard: ShardID(1), ordinals: Ordinal(2)..<Ordinal(4), lines: [line(3)], mayHaveGaps: false)
+            for: [two], shard: ShardID(1), ordinals: Ordinal(2)..<Ordinal(4), lines: [line(3)], gapsThrough: nil)
         try await inbox.add(batch, generation: before.generation)
         #expect(try await inbox.page(of: two, after: nil).lines.isEmpty, "nothing is stored behind a hole")
         await #expect(throws: StoreError.self) { try await inbox.add(batch, generation: before.generation) }

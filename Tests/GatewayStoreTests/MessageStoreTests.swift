@@ -174,4 +174,46 @@ struct MessageStoreTests {
         #expect(error?.description.hasPrefix("PostgreSQL has not replied") == true)
         try await store.put([row(2)])
     }
+
+    @Test(arguments: Place.kinds)
+    func oneOfAllGatewaysBindsAName(kind: Place.Kind) async throws {
+        let place = try await Place(kind)
+        let winners = try await withThrowingTaskGroup(of: [Binding].self) { group in
+            for gateway: UInt8 in 1...4 {
+                let store = try place.open()
+                for name: UInt8 in 1...100 {
+                    let binding = Binding([[name, gateway], [name]], to: [gateway], day: testDay)
+                    group.addTask { try await store.bind([binding], for: ParticipantID(7)) == [[]] ? [binding] : [] }
+                }
+            }
+            return try await group.reduce([], +)
+        }
+        #expect(winners.map { $0.names[1][0] }.sorted() == Array(1...100))
+        let store = try place.open()
+        for winner in winners {
+            let values = try await store.values(under: winner.names[1], limit: 9)
+            #expect(values == [winner.value, winner.value], "a loser gets none of its names")
+        }
+        var (second, third) = (
+            Binding(winners[0].names, to: [8], day: testDay.next), Binding(winners[0].names, to: [9], day: testDay)
+        )
+        second.replaces = [winners[0].value]
+        third.replaces = second.replaces
+        #expect(try await store.bind([winners[0], second, third], for: .none) == [[], [], [[8], [8]]])
+        try await store.delete(before: testDay.next)
+        #expect(try await store.values(of: winners.flatMap(\.names)).values.map { $0 } == [[8], [8]])
+        withExtendedLifetime(place) {}
+    }
+
+    @Test func tenantsTakeTurns() async throws {
+        final class Order { var tenants: [UInt64] = [] }
+        let (worker, gate) = (Worker(Order()), DispatchSemaphore(value: 0))
+        worker.start { _ in gate.wait() }
+        let calls = [1, 1, 1, 1, 2, 2].map { (tenant: UInt64) in
+            Tenant.$current.withValue(tenant) { Task.immediate { try await worker.run { $0.tenants.append(tenant) } } }
+        }
+        gate.signal()
+        for call in calls { try await call.value }
+        #expect(try await worker.run { $0.tenants } == [1, 2, 1, 2, 1, 1])
+    }
 }

@@ -10,7 +10,8 @@ import Synchronization
 import Testing
 
 /// A `GatewayServer` on real sockets, without cluster and store. A request with `?hold` waits until the test sets
-/// `holds` to false, or until it is cancelled. Every response repeats the request.
+/// `holds` to false, or until it is cancelled. One with `?block` keeps its thread meanwhile. Every response repeats
+/// the request.
 final class RunningServer: Sendable {
     struct State {
         var credentials: TLSCredentials
@@ -66,6 +67,20 @@ final class RunningServer: Sendable {
                 state.holding -= 1
                 if Task.isCancelled { state.cancelled += 1 }
             }
+        }
+        if let ending = request.query("stream") {
+            var response = HTTPResponse("first")
+            let parts = Mutex(["second"])
+            response.nextPart = {
+                if let part = parts.withLock({ $0.popLast() }) { return ByteBuffer(string: part) }
+                if ending == "fails" { throw CancellationError() }
+                return nil
+            }
+            return response
+        }
+        if request.query("block") != nil {
+            state.withLock { $0.holding += 1 }
+            while state.withLock({ $0.holds }) { usleep(1_000) }
         }
         let padding = String(repeating: "x", count: request.query("pad").flatMap { Int($0) } ?? 0)
         return HTTPResponse("\(padding)<\(caller.participants) \(request.path) \(request.body.readableBytes)>")

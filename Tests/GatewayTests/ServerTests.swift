@@ -243,4 +243,25 @@ struct ServerTests {
             #expect(server.state.withLock({ $0.cancelled }) == 1)
         }
     }
+
+    @Test func aStreamThatFailsHasNoLastChunk() async throws {
+        try await RunningServer.run { server in
+            let caller = try await server.connect(
+                as: 7, sending: request("GET /?stream") + request("GET /?stream=fails"))
+            try await caller.awaitEnd()
+            let parts = "\r\n\r\n5\r\nfirst\r\n6\r\nsecond\r\n"
+            #expect(caller.text.contains(parts + "0\r\n\r\nHTTP/1.1 200") && caller.text.hasSuffix(parts))
+            try await server.awaitMetric("open_requests 0")
+        }
+    }
+
+    @Test func theWorkOfOneCallerTakesOneThread() async throws {
+        try await RunningServer.run { server in
+            defer { server.state.withLock { $0.holds = false } }
+            for _ in 1...20 { _ = try await server.connect(as: 7, sending: request("GET /?block")) }
+            try await server.awaitMetric("open_requests 20")
+            try await server.connect(as: 8, sending: request("GET /other")).awaitText("/other")
+            try await server.awaitHolding(1)
+        }
+    }
 }

@@ -109,9 +109,9 @@ struct ReadingTests {
             return all[0].response
         }
         #expect(try response("ACTC") == .approved && response("PDNG") == nil)
-        #expect(try response("RJCT", "AC04") == .declined(.creditorAccountClosed))
-        #expect(try response("RJCT", "AC01") == .declined(.creditorAccountUnknown))
-        #expect(try response("RJCT") == .declined(.debitDeclined))
+        #expect(try response("RJCT", "AC04") == .declined(.creditorAccountClosed, Reason(code: "AC04")))
+        #expect(try response("RJCT", "AC01") == .declined(.creditorAccountUnknown, Reason(code: "AC01")))
+        #expect(try response("RJCT", "FRAD") == .declined(.debitDeclined, Reason(code: "FRAD")))
         // The creditor would accept something else than what is paid.
         #expect(throws: MessageError.self) { try response("ACWC") }
     }

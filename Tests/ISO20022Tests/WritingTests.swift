@@ -13,9 +13,12 @@ struct WritingTests {
         -> String
     {
         let record = Instruction(id: id, kind: .payout, amount: amount, currency: 156, creditor: ParticipantID(8))
-        let payment = ReportedPayment(
-            record, nil, reference: reference, debtor: Customer(name: nil, account: "DE89370400440532013000"),
-            creditor: Customer(name: nil, account: account), text: nil, xml: xml)
+        var details = PaymentDetails(
+            debtor: Customer(name: nil, account: "DE89370400440532013000"),
+            creditor: Customer(name: nil, account: account),
+            text: nil)
+        if let xml { details.add(xml: xml, of: record, reference: reference) }
+        let payment = ReportedPayment(record, nil, reference: reference, details: details)
         return try #require(payment).transfer(Self.agents).document
     }
 
@@ -54,11 +57,11 @@ struct WritingTests {
             let decision = Decision(
                 outcome: outcome, status: .decided, slot: 0, window: .zero, index: .zero, shard: .directory,
                 ledgerTime: .zero)
-            return TransactionStatus(id, decision).code
+            return TransactionStatus(.queryOrVoid(id), decision).code
         }
         #expect(code(.accepted) == .accepted && code(.creditorTimeout) == .rejected && code(.voided) == .rejected)
         #expect(code(.reserved) == .pending && code(.dayNotOpen) == .pending)
-        #expect(TransactionStatus(id, nil).code == .pending)
+        #expect(TransactionStatus(.queryOrVoid(id), nil).code == .pending)
     }
 
     @Test func agentsAreFoundByBICMemberIDOrNumber() throws {

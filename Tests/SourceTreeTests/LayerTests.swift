@@ -39,7 +39,7 @@ struct LayerTests {
         }
         let all = try folders(in: "Sources").flatMap(folders) + folders(in: "Tests")
         let difference = Set(all).symmetricDifference(targets.map(\.folder))
-        #expect(difference.subtracting(["Tests/Consumer", "Tests/Mutations"]) == [])
+        #expect(difference.subtracting(["Tests/Consumer", "Tests/Fuzzer", "Tests/Mutations"]) == [])
     }
 
     @Test func importsEqualDeclarations() throws {

@@ -9,6 +9,8 @@ info:
     until you get 200. No other status says that a payment has failed: an earlier try may have been accepted.
 
     Amounts are whole minor units, as strings: `"5200"` is CNY 52.00. Errors are problem details of RFC 9457.
+    A field that is `null` counts as absent. A repeated key is refused. A file, in XML or CSV, is sent as its bytes, with
+    any `Content-Type`.
 servers:
   - url: /
 security:
@@ -108,7 +110,8 @@ paths:
       summary: Refund a payment, in part or in full
       description: |
         Only the creditor of the original refunds; it is debtor and instructing participant of the new id. The gateway
-        checks the original if the cluster or its inbox keeps it. The receiver checks it in its own books.
+        checks the original if the cluster or its inbox has its day. Otherwise the refund gets 409 `originalUnverified`,
+        until you send it with `confirmUnverified`. A refund cannot be refunded.
       parameters:
         - $ref: "#/components/parameters/id"
         - $ref: "#/components/parameters/wait"
@@ -237,7 +240,7 @@ paths:
           schema: {type: string, enum: [json, iso20022], default: json}
       responses:
         "200":
-          description: Up to 1,000 events. Those of one payment are in order.
+          description: Up to 1,000 events, or fewer with about 8 MiB. Those of one payment are in order.
           content:
             application/json:
               schema:
@@ -262,35 +265,67 @@ paths:
   /v1/statements/{participant}/{window}:
     get:
       operationId: getStatement
-      summary: Your debits and credits in a closed window
-      description: The gateway sends it only if its sums equal the closed report. It has up to 100,000 payments.
+      summary: Your payments, deposits and withdrawals in a closed window
+      description: |
+        The gateway sends it only if its sums equal the closed report. It may have any size. If a long one fails on its
+        way, the connection ends before the last chunk: fetch it again. `?format=csv` and `?format=camt.053` give the
+        same as the next two operations.
       parameters:
         - $ref: "#/components/parameters/participant"
-        - name: window
-          in: path
-          required: true
-          schema: {type: integer, minimum: 1, maximum: 4294967295}
-        - name: format
-          in: query
-          schema: {type: string, enum: [json, csv, camt.053], default: json}
+        - $ref: "#/components/parameters/window"
       responses:
         "200":
-          description: The statement, in the order of time. `suanpan window reconcile` reads the CSV.
+          description: The statement, in the order of time.
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Statement"}
-            application/xml: {}
-            text/csv: {}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NotFound"}
-        "409":
-          description: The window is not closed yet (`windowNotClosed`).
-          content:
-            application/problem+json:
-              schema: {$ref: "#/components/schemas/Problem"}
+        "409": {$ref: "#/components/responses/NotClosed"}
         "410": {$ref: "#/components/responses/Expired"}
-        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
+  /v1/statements/{participant}/{window}/csv:
+    get:
+      operationId: getStatementCsv
+      summary: The statement for a spreadsheet
+      parameters:
+        - $ref: "#/components/parameters/participant"
+        - $ref: "#/components/parameters/window"
+      responses:
+        "200":
+          description: An apostrophe protects a field such as `'0012345678`. `suanpan window reconcile` reads the file.
+          content:
+            text/csv: {schema: {type: string}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/NotClosed"}
+        "410": {$ref: "#/components/responses/Expired"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
+  /v1/statements/{participant}/{window}/camt.053:
+    get:
+      operationId: getStatementCamt
+      summary: The statement in ISO 20022
+      parameters:
+        - $ref: "#/components/parameters/participant"
+        - $ref: "#/components/parameters/window"
+      responses:
+        "200":
+          description: A camt.053.001.08.
+          # The gateway sends application/xml. Some generators know only the second name of this type.
+          content: &xml
+            application/xml: {schema: {type: string, format: binary}}
+            text/xml: {schema: {type: string}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/NotClosed"}
+        "410": {$ref: "#/components/responses/Expired"}
         "429": {$ref: "#/components/responses/Later"}
         "503": {$ref: "#/components/responses/Later"}
 
@@ -304,15 +339,15 @@ paths:
       requestBody:
         required: true
         content:
-          application/xml:
+          application/octet-stream:
             schema: {type: string, format: binary}
       responses:
         "200":
           description: A pacs.002 in which each transaction is ACSP or RJCT.
-          content: {application/xml: {}}
+          content: *xml
         "202":
           description: A pacs.002 in which some transaction is PDNG.
-          content: {application/xml: {}}
+          content: *xml
         "400": {$ref: "#/components/responses/MessageRefused"}
         "403": {$ref: "#/components/responses/MessageRefused"}
         "410": {$ref: "#/components/responses/MessageRefused"}
@@ -526,10 +561,7 @@ paths:
       description: The list has the columns `id`, and `amountDecimal` or `amountMinorUnits`. A batch's outcomes are one.
       parameters:
         - $ref: "#/components/parameters/participant"
-        - name: window
-          in: path
-          required: true
-          schema: {type: integer, minimum: 1, maximum: 4294967295}
+        - $ref: "#/components/parameters/window"
         - name: partial
           in: query
           description: The list has only some of the payments, so none is `missing`.
@@ -537,8 +569,8 @@ paths:
       requestBody:
         required: true
         content:
-          text/csv:
-            schema: {type: string}
+          application/octet-stream:
+            schema: {type: string, format: binary}
             example: |
               id,amountDecimal
               3001-3001-20261123-INV42,52.00
@@ -570,7 +602,7 @@ paths:
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NotFound"}
-        "409": {$ref: "#/components/responses/Refused", description: The window is not closed yet.}
+        "409": {$ref: "#/components/responses/NotClosed"}
         "410": {$ref: "#/components/responses/Expired"}
         "413": {$ref: "#/components/responses/Refused"}
         "422": {$ref: "#/components/responses/Refused"}
@@ -600,16 +632,23 @@ paths:
           in: query
           description: How many warnings you have seen. With more, nothing is sent.
           schema: {type: integer, minimum: 0, maximum: 10000, default: 0}
+        - name: total
+          in: query
+          description: The sum of all rows, from your own books. A file without a last line end needs it.
+          schema: {type: string, examples: ["52.00"]}
         - name: format
           in: query
-          description: The file with outcomes; only its rejected rows, to correct and upload; or both with totals.
-          schema: {type: string, enum: [csv, rejected, json], default: csv}
+          required: true
+          description: |
+            A generated client asks for JSON, which has the totals and both files. Without this parameter, or with
+            `csv`, the response is the file with outcomes. With `rejected`, it is the rejected rows.
+          schema: {type: string, enum: [json], default: json}
         - $ref: "#/components/parameters/wait"
       requestBody:
         required: true
         content:
-          text/csv:
-            schema: {type: string}
+          application/octet-stream:
+            schema: {type: string, format: binary}
             example: |
               date,reference,creditor,account,name,amountDecimal
               20261123,INV42,3002,6222 0212 3456 7890,Wang Fang,52.00
@@ -617,9 +656,9 @@ paths:
         "200":
           description: Each row has a final outcome; or it is a preview.
           content: &batch
-            text/csv: {}
             application/json:
               schema: {$ref: "#/components/schemas/BatchSummary"}
+            text/csv: {}
         "202":
           description: Some rows are `pending` or `unknown`. Upload the same file again.
           content: *batch
@@ -677,6 +716,11 @@ components:
       in: path
       required: true
       schema: {$ref: "#/components/schemas/Participant"}
+    window:
+      name: window
+      in: path
+      required: true
+      schema: {type: integer, minimum: 1, maximum: 4294967295}
     wait:
       name: wait
       in: query
@@ -715,6 +759,10 @@ components:
         `idConflict`: another payment has this id, and the body shows it. Look at it before you pay again.
         `referenceCollision`: another reference has the same sequence. Nothing is paid: take another reference.
         `billPaid`: another payment has paid the code's bill. `billClaimed`: one may still do so; try again later.
+        `originalUnverified`: nobody here keeps the day of the original. Check it, and send `confirmUnverified`.
+      content: *problem
+    NotClosed:
+      description: The window is not closed yet (`windowNotClosed`).
       content: *problem
     Expired:
       description: It is no longer kept. For a payment, read your statement.
@@ -723,7 +771,8 @@ components:
       description: |
         An admi.002: this message has decided nothing; an earlier one may have. A wrong query or origin gets a problem.
       content:
-        application/xml: {}
+        application/xml: {schema: {type: string, format: binary}}
+        text/xml: {schema: {type: string}}
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     Later:
@@ -754,7 +803,7 @@ components:
     Sum: {type: string, description: Whole minor units., pattern: "^-?[0-9]+$"}
     Number: {type: string, description: A number of 64 bits., pattern: "^[1-9][0-9]{0,19}$"}
     Digest: {type: string, description: SHA-256., pattern: "^[0-9a-f]{64}$"}
-    Text: {type: string, description: Remittance information., minLength: 1, maxLength: 420}
+    Text: {type: [string, "null"], description: Remittance information., minLength: 1, maxLength: 420}
     AuthorisedBy:
       type: string
       description: Who approves the payment. By default the debtor does, unless it sends the payment itself.
@@ -829,6 +878,11 @@ components:
         amount: {$ref: "#/components/schemas/Amount"}
         currency: {$ref: "#/components/schemas/Currency"}
         text: {$ref: "#/components/schemas/Text"}
+        confirmUnverified:
+          type: boolean
+          description: You have found the original in your own books. Such a refund passes no block of an account.
+        debtor: {$ref: "#/components/schemas/Party", description: For an unverified refund. Who gives the money back.}
+        creditor: {$ref: "#/components/schemas/Party", description: For an unverified refund. Who has paid.}
 
     Quote:
       type: object
@@ -887,7 +941,39 @@ components:
             accountInsufficientFunds, debtorAccountClosed, accountBlocked, creditorAccountClosed, accountLimitExceeded,
             agreementMissing, agreementExpired, payerNotVerified, debitDeclined, creditorAccountUnknown,
           ]
-        agreement: {$ref: "#/components/schemas/Number", description: In the approval of a signing, your number for it.}
+        isoReason: {type: string, description: Your own code for a decline., pattern: "^[A-Z0-9]{4}$", examples: [FRAD]}
+        agreement: {$ref: "#/components/schemas/Number", description: Your number for a signing that you approve.}
+
+    Customer:
+      type: object
+      description: A side of a payment. A refund has the sides of its original, the other way round.
+      additionalProperties: false
+      required: [participant]
+      properties:
+        participant: {$ref: "#/components/schemas/Participant"}
+        account: {type: string}
+        accountToken: {type: string, description: "If no message has the account, as with a merchant."}
+        name: {type: string}
+        agent: {type: string, description: "The ids and the name of its bank, if that is not the participant."}
+        ultimateName: {type: string, description: For whom it pays or is paid.}
+
+    Remittance:
+      type: object
+      description: A block of structured remittance information of a pacs.008.
+      additionalProperties: false
+      properties:
+        documents:
+          type: array
+          items: {type: object, properties: {type: {type: string}, number: {type: string}, date: {type: string}}}
+        amount: {$ref: "#/components/schemas/Amount"}
+        currency: {$ref: "#/components/schemas/Currency"}
+        dueAmount: {$ref: "#/components/schemas/Amount"}
+        creditNoteAmount: {$ref: "#/components/schemas/Amount"}
+        invoicer: {type: string}
+        invoicee: {type: string}
+        creditorReference: {type: string}
+        creditorReferenceType: {type: string}
+        notes: {type: array, items: {type: string}}
 
     Payment:
       type: object
@@ -909,14 +995,21 @@ components:
             Do not advise the payer to try another way.
           examples: [accepted, insufficientFunds, reserved, blockedByAuthority]
         isoReason: {type: string, description: The status reason code of a rejection., examples: [AM23]}
+        reasonText: {type: string, description: The authoriser's own words about its decline.}
         guidance: {type: string, description: What the payer can do about a rejection., examples: [fund, wait, none]}
         window: {type: integer, description: The settlement window of an accepted payment.}
         time: {type: string, format: date-time, description: When the ledger has decided.}
         kind: {type: string, examples: [payout, gatewayPayment, agreementDebit, refund, sign]}
         amount: {$ref: "#/components/schemas/Amount"}
         currency: {type: string}
-        debtor: {$ref: "#/components/schemas/Party"}
-        creditor: {$ref: "#/components/schemas/Party"}
+        debtor: {$ref: "#/components/schemas/Customer"}
+        creditor: {$ref: "#/components/schemas/Customer"}
+        remittance: {type: array, items: {$ref: "#/components/schemas/Remittance"}}
+        purpose: {type: string, description: Of a pacs.008., examples: [SALA]}
+        endToEndId: {type: string, description: Of a pacs.008.}
+        transactionId: {type: string, description: The TxId of a pacs.008.}
+        returnReason: {type: string, description: Of a pacs.004., examples: [AC04]}
+        unverified: {type: boolean, description: Only the sender of this refund says that its original was paid.}
         text: {$ref: "#/components/schemas/Text"}
         authorisedBy: {$ref: "#/components/schemas/AuthorisedBy"}
         original: {$ref: "#/components/schemas/Id", description: Of a refund. Credit the account that has paid it.}
@@ -960,7 +1053,10 @@ components:
 
     Statement:
       type: object
-      required: [participant, window, currency, debits, credits, debitCount, creditCount, entries]
+      required: [
+        participant, window, currency, debits, credits, debitCount, creditCount, deposits, withdrawals, sponsored, net,
+        entries,
+      ]
       properties:
         participant: {$ref: "#/components/schemas/Participant"}
         window: {type: integer}
@@ -969,6 +1065,21 @@ components:
         credits: {$ref: "#/components/schemas/Sum"}
         debitCount: {type: integer}
         creditCount: {type: integer}
+        deposits: {$ref: "#/components/schemas/Sum"}
+        withdrawals: {$ref: "#/components/schemas/Sum"}
+        sponsored:
+          type: array
+          description: The payments of the participants that you sponsor, as sums.
+          items:
+            type: object
+            required: [participant, debits, credits, debitCount, creditCount]
+            properties:
+              participant: {$ref: "#/components/schemas/Participant"}
+              debits: {$ref: "#/components/schemas/Sum"}
+              credits: {$ref: "#/components/schemas/Sum"}
+              debitCount: {type: integer}
+              creditCount: {type: integer}
+        net: {$ref: "#/components/schemas/Sum", description: By how much all this changes your funds.}
         entries: {type: array, items: {$ref: "#/components/schemas/Event"}}
 
     Message:
@@ -1050,6 +1161,11 @@ components:
           type: array
           description: The rows that may have been paid under another date or attempt.
           items: {$ref: "#/components/schemas/Remark"}
+        rows:
+          type: array
+          description: Only in a preview with `format=json`. A row without an outcome has the status `unknown`.
+          items: {$ref: "#/components/schemas/Payment"}
+        needsTotal: {type: boolean, description: Only in a preview. The file has no last line end.}
         file: {type: string, description: As with `format=csv`. Not in a preview.}
         rejectedFile: {type: string, description: As with `format=rejected`. Not in a preview.}
 

@@ -28,10 +28,12 @@ package final class RateFile: Sendable {
                 do {
                     let bytes = Array(try Data(contentsOf: URL(filePath: path)))
                     last.stamp = stamp
+                    last.table.void(by: bytes)
                     let table = try RateTable(csv: bytes)
                     // Without a rate, nothing was quoted.
                     if !last.table.rates.isEmpty { try table.check(continues: last.table, usedUntil: last.usedUntil) }
-                    (last.table, last.refusal) = (table, nil)
+                    last.table = table
+                    last.refusal = table.unconfirmed.map { "\(path): \($0)" }
                 } catch {
                     last.refusal = "\(path): \(error)"
                     if last.stamp == stamp { refused("\(path): \(error)") }

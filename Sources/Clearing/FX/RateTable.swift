@@ -2,20 +2,32 @@ import SuanpanClearingModel
 import SuanpanText
 
 /// The content of `rates.csv`: all rates that the FX provider ever had. The file only grows.
+///
+/// A line is a rate, or a *ruling* that confirms or voids an earlier rate: see docs/reference/files.md, "Rates".
 package struct RateTable: Sendable {
     package static let columns = [
         "validFrom", "from", "to", "numerator", "denominator", "feeBasisPoints", "freeUpTo", "largest",
     ]
 
-    /// In the order of the file, and the line of each.
-    package private(set) var rates: [Rate] = []
-    private var lines: [Int] = []
-    /// By the numbers of both currencies, oldest first.
-    private var histories: [[UInt16]: [Rate]] = [:]
+    /// A rate of the file, and what has become of it.
+    private struct Entry {
+        let rate: Rate
+        let line: Int
+        /// `nil` = it waits for its confirmation, or was voided before it began.
+        var begins: WallTime?
+        var voidFrom: WallTime?
+    }
 
-    /// - Parameter rates: those of each pair oldest first.
+    /// In the order of the file.
+    package private(set) var rates: [Rate] = []
+    /// All lines, and the time before which each must have been read.
+    private var lines: [(number: Int, fields: [String], due: WallTime)] = []
+    /// By the numbers of both currencies, oldest first.
+    private var histories: [[UInt16]: [Entry]] = [:]
+
+    /// - Parameter rates: those of each pair oldest first. All count as confirmed.
     package init(_ rates: [Rate] = []) {
-        for (index, rate) in rates.enumerated() { append(rate, line: index + 2) }
+        for (index, rate) in rates.enumerated() { append(rate, line: index + 2, isConfirmed: true) }
     }
 
     /// - Throws: the first error of the file.
@@ -26,35 +38,90 @@ package struct RateTable: Sendable {
         guard table.columns.names == Self.columns else {
             throw FileError(line: 1, reason: "the header must be \(Self.columns.joined(separator: ","))")
         }
+        if table.mayBeCut, let last = table.rows.last?.last { throw last.error("end this line: it may be cut") }
         for row in table.rows {
-            let rate = try Rate(row, table.columns)
-            if let last = histories[[rate.from.number, rate.to.number]]?.last, last.validFrom >= rate.validFrom {
-                throw row[0].error("give a time after \(last.fields[0]), when this pair's last rate began")
-            }
-            append(rate, line: row[0].line)
+            if ["confirm", "void"].contains(row[3].text) { try rule(row) } else { try add(row, table.columns) }
         }
     }
 
-    private mutating func append(_ rate: Rate, line: Int) {
+    private mutating func add(_ row: [CSVTable.Field], _ header: CSVHeader) throws(FileError) {
+        let rate = try Rate(row, header)
+        let history = histories[[rate.from.number, rate.to.number]] ?? []
+        if let last = history.last(where: { $0.begins != nil })?.begins, last >= rate.validFrom {
+            throw row[0].error("give a time after \(last.utc), when this pair's last rate began")
+        }
+        // A voided rate is no measure, unless the pair has had no other.
+        let last = history.last { $0.begins != nil && $0.voidFrom == nil } ?? history.last { $0.begins != nil }
+        append(rate, line: row[0].line, isConfirmed: last.map { rate.isNear($0.rate) } ?? true)
+    }
+
+    private mutating func append(_ rate: Rate, line: Int, isConfirmed: Bool) {
         rates.append(rate)
-        lines.append(line)
-        histories[[rate.from.number, rate.to.number], default: []].append(rate)
+        lines.append((line, rate.fields, rate.validFrom))
+        let entry = Entry(rate: rate, line: line, begins: isConfirmed ? rate.validFrom : nil)
+        histories[[rate.from.number, rate.to.number], default: []].append(entry)
+    }
+
+    private mutating func rule(_ row: [CSVTable.Field]) throws(FileError) {
+        guard let time = WallTime(utc: row[0].text) else { throw row[0].error("give \(WallTime.form)") }
+        let pair = row[1...2].map { CurrencyCode(text: $0.text)?.number ?? 0 }
+        let named = WallTime(utc: row[4].text)
+        guard var history = histories[pair], let index = history.lastIndex(where: { $0.rate.validFrom == named }) else {
+            throw row[4].error("give the validFrom of an earlier rate of this pair")
+        }
+        let isVoid = row[3].text == "void"
+        if isVoid {
+            history[index].voidFrom = min(history[index].voidFrom ?? time, time)
+            if history[index].begins ?? .zero > time { history[index].begins = nil }
+        } else if history[index].begins == nil {
+            guard index == history.count - 1, history[index].voidFrom == nil else {
+                throw row[4].error("this rate is voided, or a later one has replaced it")
+            }
+            history[index].begins = max(time, history[index].rate.validFrom)
+        }
+        histories[pair] = history
+        // Whoever voids a wrong rate is in a hurry. So that line is taken even if its time has passed.
+        lines.append((row[0].line, row.map(\.text), isVoid ? WallTime(.max) : time))
+    }
+
+    /// Obeys the `void` lines of a file that is refused otherwise. No other mistake may keep a wrong rate in force.
+    mutating func void(by bytes: [UInt8]) {
+        var errors: [FileError] = []
+        let taken = lines
+        for row in CSVTable(bytes: bytes, hasComments: true, errors: &errors).rows
+        where row.count > 4 && row[3].text == "void" {
+            try? rule(row)
+        }
+        lines = taken
+    }
+
+    /// Says which rate waits for its confirmation, if there is one.
+    var unconfirmed: FileError? {
+        let waiting = histories.values.compactMap(\.last).filter { $0.begins == nil && $0.voidFrom == nil }
+        return waiting.min { $0.line < $1.line }.map {
+            let ruling = "TIME,\($0.rate.from.letters),\($0.rate.to.letters),confirm,\($0.rate.validFrom.utc),,,"
+            let advice = "append '\(ruling)' with a time in the future, or the same with 'void'"
+            return FileError(
+                line: $0.line, reason: "this rate differs from the last by over 10%, and is not in force: \(advice)")
+        }
     }
 
     package var csv: String {
         var writer = CSVWriter(Self.columns)
-        for rate in rates { writer.append(rate.fields) }
+        for line in lines { writer.append(line.fields) }
         return writer.text
     }
 
     /// Checks that this table changes nothing that an older one has said about any moment up to `time`.
     package func check(continues old: RateTable, usedUntil time: WallTime) throws(FileError) {
-        if let index = old.rates.indices.first(where: { $0 >= rates.count || rates[$0] != old.rates[$0] }) {
-            throw FileError(line: old.lines[index], reason: "this rate was changed or removed: only append new rates")
-        }
-        if let index = rates.indices.dropFirst(old.rates.count).first(where: { rates[$0].validFrom <= time }) {
+        if let index = old.lines.indices.first(where: { $0 >= lines.count || lines[$0].fields != old.lines[$0].fields })
+        {
             throw FileError(
-                line: lines[index], field: Self.columns[0],
+                line: old.lines[index].number, reason: "this rate was changed or removed: only append new rates")
+        }
+        if let late = lines.dropFirst(old.lines.count).first(where: { $0.due <= time }) {
+            throw FileError(
+                line: late.number, field: Self.columns[0],
                 reason: "the old rates were in use until \(time.timeOfDay) UTC: a new rate must begin in the future")
         }
     }
@@ -89,19 +156,32 @@ package struct RateTable: Sendable {
         }
     }
 
-    /// The rates that were valid at some moment of this span, in microseconds.
-    private func rates(from: UInt16, to: UInt16, within span: UInt64, before time: WallTime) -> ArraySlice<Rate> {
-        let history = histories[[from, to]] ?? []
-        guard let last = history.lastIndex(where: { $0.validFrom <= time }) else { return [] }
-        return history[(history.lastIndex { $0.validFrom.rawValue + span <= time.rawValue } ?? 0)...last]
+    /// The rates that were valid at some moment of this span, in microseconds, and are not void at its end.
+    private func rates(from: UInt16, to: UInt16, within span: UInt64, before time: WallTime) -> [Rate] {
+        var found: [Rate] = []
+        for entry in (histories[[from, to]] ?? []).reversed() {
+            guard let begins = entry.begins, begins <= time else { continue }
+            if entry.voidFrom.map({ time < $0 }) ?? true { found.append(entry.rate) }
+            if begins.rawValue + span <= time.rawValue { break }
+        }
+        return found.reversed()
     }
 }
 
 extension Rate {
+    /// Whether the payer's money buys within 10% as much as at the other rate, both with and without the fees.
+    fileprivate func isNear(_ other: Rate) -> Bool {
+        [(0, 0), (fee, other.fee)].allSatisfy { (own: UInt64, theirs: UInt64) in
+            let now = UInt128(denominator) * UInt128(other.numerator) * UInt128(10_000 + theirs)
+            let before = UInt128(other.denominator) * UInt128(numerator) * UInt128(10_000 + own)
+            return (max(now, before) - min(now, before)) * 10 <= before
+        }
+    }
+
     /// Its line of the file.
     package var fields: [String] {
         [
-            "\(validFrom.date)T\(validFrom.timeOfDay.prefix(8))Z", from.letters, to.letters, "\(numerator)",
+            validFrom.utc, from.letters, to.letters, "\(numerator)",
             "\(denominator)", "\(fee)", Money(freeUpTo, currency: to.number).decimal,
             Money(largest, currency: to.number).decimal,
         ]
@@ -117,7 +197,7 @@ extension Rate {
                 UInt64($0).flatMap { range ~= $0 ? $0 : nil }
             }
         }
-        let time = try read(0, "a time in UTC, as in 2026-11-23T09:00:00Z", WallTime.init(utc:))
+        let time = try read(0, WallTime.form, WallTime.init(utc:))
         let from = try read(1, "a currency, as in EUR", CurrencyCode.init(text:))
         let to = try read(2, "another currency, as in CNY") { CurrencyCode(text: $0).flatMap { $0 == from ? nil : $0 } }
         func amount(_ index: Int) throws(FileError) -> UInt64 {
@@ -135,6 +215,9 @@ extension Rate {
 }
 
 extension WallTime {
+    fileprivate static let form = "a time in UTC, as in 2026-11-23T09:00:00Z"
+    fileprivate var utc: String { "\(date)T\(timeOfDay.prefix(8))Z" }
+
     fileprivate init?(utc text: String) {
         let numbers = text.split { !$0.isNumber }.compactMap { UInt16($0).map(Int.init) }
         guard numbers.count == 6, let day = BusinessDay(year: numbers[0], month: numbers[1], day: numbers[2]) else {
@@ -142,6 +225,6 @@ extension WallTime {
         }
         let seconds = Int(day.rawValue) * 86_400 + numbers[3] * 3_600 + numbers[4] * 60 + numbers[5]
         self.init(milliseconds: UInt64(seconds) * 1_000)
-        guard text == "\(date)T\(timeOfDay.prefix(8))Z" else { return nil }
+        guard text == utc else { return nil }
     }
 }

@@ -10,6 +10,8 @@ package struct Agent: Hashable, Sendable {
     private var system: String?
     private var memberID: String?
     private var name: String?
+    /// They only travel: the directory has none of them.
+    private var lei, otherID, branch: String?
 
     /// An institution that is no participant.
     package init(name: String) { self.name = name }
@@ -37,16 +39,39 @@ package struct Agent: Hashable, Sendable {
     init(_ field: Field) throws {
         let institution = try field.required("FinInstnId")
         bic = try institution.optional("BICFI")?.text(limit: 11)
+        name = institution.optionalText("Nm", limit: 140)
+        lei = institution.optionalText("LEI")
+        otherID = institution.optionalText("Othr", "Id")
+        branch = field.optionalText("BrnchId", "Id") ?? field.optionalText("BrnchId", "Nm")
         if let member = try institution.optional("ClrSysMmbId") {
             system = try (member.optional("ClrSysId", "Cd") ?? member.optional("ClrSysId", "Prtry"))?.text()
             memberID = try member.required("MmbId").text()
         }
     }
 
+    /// Its ids and its name, as far as it has them: `ICBKCNBJ CNAPS:102100099996`.
+    package var text: String {
+        let member = memberID.map { (system.map { "\($0):" } ?? "") + $0 }
+        return [bic, member, lei, otherID, name, branch.map { "branch \($0)" }].compactMap { $0 }.joined(separator: " ")
+    }
+
+    /// Whatever a sender has written, the element follows the schema.
     func element(_ path: String) -> XMLElement {
-        let scheme = XMLElement.text(system == Self.ownSystem ? "ClrSysId/Prtry" : "ClrSysId/Cd", system)
+        let scheme = XMLElement.text(system?.utf8.count ?? 0 > 5 ? "ClrSysId/Prtry" : "ClrSysId/Cd", system)
         let member = memberID.map { XMLElement("ClrSysMmbId", [scheme, XMLElement("MmbId", $0)]) }
-        return XMLElement("\(path)/FinInstnId", [.text("BICFI", bic), member, .text("Nm", name, limit: 140)])
+        // In the forms, A is a capital, 9 a digit, and X either.
+        func has(_ text: String?, form: String) -> Bool {
+            guard let bytes = text?.utf8, bytes.count == form.utf8.count else { return false }
+            return zip(bytes, form).allSatisfy {
+                (65...90).contains($0) ? $1 != "9" : (48...57).contains($0) && $1 != "A"
+            }
+        }
+        let isBIC = has(bic, form: "XXXXAAXX") || has(bic, form: "XXXXAAXXXXX")
+        let fields: [XMLElement?] = [
+            .text("BICFI", isBIC ? bic : nil), member, .text("LEI", has(lei, form: "XXXXXXXXXXXXXXXXXX99") ? lei : nil),
+            .text("Nm", name, limit: 140), .text("Othr/Id", otherID ?? (isBIC ? nil : bic)),
+        ]
+        return XMLElement(path, [XMLElement("FinInstnId", fields), .text("BrnchId/Id", branch)])
     }
 
     /// The participant that it names by its number.

@@ -43,6 +43,14 @@ struct Field {
         return element.text
     }
 
+    /// The text of a descendant, by the names on its path; `nil` if it is missing or too long. Characters that could
+    /// disguise a text become spaces.
+    func optionalText(_ path: String..., limit: Int = 35) -> String? {
+        let found = path.reduce(element as XMLElement?) { $0?[$1] }
+        guard let scalars = found?.text.unicodeScalars, (1...limit).contains(scalars.count) else { return nil }
+        return String(String.UnicodeScalarView(scalars.map { $0.isPlainText ? $0 : " " }))
+    }
+
     func uetr() throws -> String {
         guard Identification.isUETR(element.text) else {
             throw error(.invalidContent, "a UETR is a UUID of version 4, in small letters")
@@ -107,4 +115,15 @@ package struct Amount: Hashable, Sendable {
     package let currency: CurrencyCode
 
     package init(_ units: UInt64, _ currency: CurrencyCode) { (self.units, self.currency) = (units, currency) }
+}
+
+extension Unicode.Scalar {
+    /// Whether a name or a remittance text may have it.
+    package var isPlainText: Bool {
+        switch value {
+        // Controls; line separators and bidirectional overrides, which disguise a text; what XML cannot hold.
+        case 0..<0x20, 0x7F...0x9F, 0x2028...0x202E, 0x2066...0x2069, 0xFFFE...0xFFFF: false
+        default: true
+        }
+    }
 }

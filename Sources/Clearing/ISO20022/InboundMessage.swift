@@ -7,6 +7,15 @@ package struct InboundMessage: Sendable {
         case returns([PaymentReturn])
         /// The transactions of a pacs.002 or a pacs.028.
         case statuses([StatusEnquiry])
+
+        /// The number of transactions.
+        package var count: Int {
+            switch self {
+            case .transfers(let all): all.count
+            case .returns(let all): all.count
+            case .statuses(let all): all.count
+            }
+        }
     }
 
     package static let maximumTransactions = 1_000
@@ -55,15 +64,15 @@ package struct InboundMessage: Sendable {
 
     /// Reads all transactions. One mistake refuses all of them.
     package func content(schemas: Schemas? = nil) throws -> Content {
-        guard let type = MessageType(rawValue: definition), MessageType.inbound.contains(type) else {
-            let supported = MessageType.inbound.map(\.rawValue).joined(separator: ", ")
+        guard let type = MessageType.readable[definition] else {
+            let supported = MessageType.readable.keys.sorted().joined(separator: ", ")
             throw MessageError(.notSupported, "\(definition.prefix(15)) is not supported: send one of \(supported)")
         }
         guard body.name == type.body else { throw MessageError(.invalidFormat, "a \(type.name) is a \(type.body)") }
         try check(header, schemas)
         var inner = body
         inner.namespace = nil
-        try schemas?.validate(XMLElement("Document", [inner]).in(type.namespace))
+        try schemas?.validate(XMLElement("Document", [inner]).in(MessageType.namespacePrefix + definition))
 
         let message = Field(element: body, path: body.name)
         let group = try message.required("GrpHdr")

@@ -14,6 +14,7 @@ package struct MessageError: Error, Hashable, Sendable, CustomStringConvertible 
         case invalidAmount = "AM12"
         case invalidCurrency = "AM11"
         case tooManyDecimals = "CH20"
+        case invalidAccount = "AC01"
         case invalidDate = "DT01"
         case duplicate = "AM05"
         case senderUnknown = "DNOR"

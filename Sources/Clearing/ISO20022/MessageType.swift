@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanText
 
-/// The ISO 20022 messages that Suanpan reads or writes, each in one version.
+/// The ISO 20022 messages that Suanpan reads or writes, in the versions that it writes.
 package enum MessageType: String, Sendable {
     case creditTransfer = "pacs.008.001.08"
     case statusReport = "pacs.002.001.10"
@@ -14,9 +14,16 @@ package enum MessageType: String, Sendable {
 
     /// What banks may send.
     package static let inbound: [MessageType] = [.creditTransfer, .statusReport, .paymentReturn, .statusRequest]
+    /// The definitions that banks may send. CBPR+ has version 9 of pacs.004, which differs only in fields that Suanpan
+    /// does not pass on.
+    static let readable = Dictionary(
+        uniqueKeysWithValues: inbound.map { ($0.rawValue, $0) } + [("pacs.004.001.09", .paymentReturn)])
     static let namespacePrefix = "urn:iso:std:iso:20022:tech:xsd:"
     /// The versions of the business application header. Suanpan writes the first.
     static let headers = ["head.001.001.02", "head.001.001.01"]
+
+    /// The message that carries a payment to its creditor.
+    package init(of payment: Instruction) { self = payment.kind == .refund ? .paymentReturn : .creditTransfer }
 
     package var namespace: String { Self.namespacePrefix + rawValue }
     /// Without the version: `pacs.008`.

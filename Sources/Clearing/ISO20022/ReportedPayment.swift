@@ -21,57 +21,37 @@ package struct ReportedPayment: Sendable {
     package let record: Instruction
     /// `nil` = unknown.
     package let decision: Decision?
-    package private(set) var identification: Identification
+    package let identification: Identification
+    private let details: PaymentDetails
     /// Of a refund: the payment that it gives back, if that is known.
-    private var original: (identification: Identification, fields: XMLElement)?
+    private var original: (identification: Identification, amount: UInt64)?
     private let currency: CurrencyCode
-    private let debtor, creditor: Customer
-    private let text: String?
-    /// The fields of the transaction, if its sender has written ISO 20022.
-    private var fields: [XMLElement]?
 
     /// `nil` = the record moves no money between participants.
     ///
     /// - Parameters:
     ///   - reference: the last part of the sender's id.
-    ///   - debtor: as the payment's message has it, which is checked against the record's tokens.
-    ///   - xml: the transaction in the payment's message.
+    ///   - original: the payment that a refund gives back.
     package init?(
-        _ record: Instruction, _ decision: Decision?, reference: String, debtor: Customer, creditor: Customer,
-        text: String?, xml: String?
+        _ record: Instruction, _ decision: Decision?, reference: String, details: PaymentDetails,
+        original: ReportedPayment? = nil
     ) {
         guard record.kind?.isPayment == true, let currency = CurrencyCode(number: record.currency) else { return nil }
-        (self.record, self.decision, self.currency) = (record, decision, currency)
-        (self.debtor, self.creditor, self.text) = (debtor, creditor, text)
+        self.record = record
+        self.decision = decision
+        self.currency = currency
+        self.details = details
+        self.original = original.map { ($0.identification, $0.record.amount) }
         // Two banks may choose the same reference. So the TxId is the cluster's id, unless the sender has given one.
-        identification = Identification(
-            endToEnd: reference, transaction: record.id.clearingReference,
-            uetr: Identification.isUETR(reference) ? reference : nil)
-        guard let element = xml.flatMap({ try? XMLElement(reading: Array($0.utf8)) }),
-            element.namespace == type.namespace
-        else { return }
-        if type == .paymentReturn {
-            (fields, identification) = (element.children, Identification(transaction: reference))
-        } else if let transfer = try? CreditTransfer(Field(element: element, path: "")),
-            transfer.debtor.account == debtor.account, transfer.creditor.account == creditor.account,
-            [transfer.reference, Identification.derived(from: transfer.reference)].contains(reference)
-        {
-            (fields, identification) = (element.children, transfer.identification)
-        }
+        identification =
+            details.fields == nil
+            ? Identification(
+                endToEnd: reference, transaction: record.id.clearingReference,
+                uetr: Identification.isUETR(reference) ? reference : nil)
+            : details.identification ?? Identification(transaction: reference)
     }
 
-    /// Adds what the original of this refund says, if it has paid the refund's sender.
-    package mutating func refunds(_ payment: ReportedPayment) {
-        guard payment.record.id == record.refund?.original, payment.record.creditor == record.id.debtor,
-            payment.decision?.outcome == .accepted
-        else { return }
-        let amount = XMLElement.amount("IntrBkSttlmAmt", payment.record.amount, payment.currency)
-        let parties =
-            payment.debtor.elements("Dbtr", inside: "/Pty") + payment.creditor.elements("Cdtr", inside: "/Pty")
-        original = (payment.identification, XMLElement("OrgnlTxRef", [amount] + parties))
-    }
-
-    package var type: MessageType { record.kind == .refund ? .paymentReturn : .creditTransfer }
+    private var type: MessageType { MessageType(of: record) }
     private var time: WallTime { decision?.ledgerTime ?? record.id.day.start(offsetMinutes: 0) }
     private var messageID: String { "P-" + record.id.clearingReference }
     private var originalIdentification: Identification? {
@@ -81,22 +61,26 @@ package struct ReportedPayment: Sendable {
     /// The pacs.008 or pacs.004 for the creditor. A response that repeats its MsgId names the payment exactly.
     package func transfer(_ agents: AgentDirectory) -> OutboundMessage {
         let (payer, payee) = (agents[record.id.debtor], agents[record.creditor])
-        var (base, ledger) = (fields ?? [], [XMLElement?]())
+        var (base, ledger) = (details.fields ?? [], [XMLElement?]())
         if let refund = record.refund {
             // The sender must not say whose money comes back.
-            base = fields?.filter { !$0.name.hasPrefix("Orgnl") && $0.name != "RtrChain" } ?? [returnReason]
+            base.removeAll { $0.name.hasPrefix("Orgnl") || $0.name == "RtrChain" }
+            if details.fields == nil { base = [returnReason.element("RtrRsnInf")] }
             ledger = originalIdentification?.elements(prefix: "Orgnl") ?? []
             ledger += [
                 base.contains { $0.name == "RtrId" } ? nil : .text("RtrId", record.id.clearingReference),
                 .text("OrgnlClrSysRef", refund.original.clearingReference),
                 .date("OrgnlIntrBkSttlmDt", refund.original.day),
-                .amount("RtrdIntrBkSttlmAmt", record.amount, currency), original?.fields,
+                .amount("RtrdIntrBkSttlmAmt", record.amount, currency), originalFields,
             ]
         } else {
             ledger = [.amount("IntrBkSttlmAmt", record.amount, currency)]
-            if fields == nil {
-                ledger += [XMLElement("PmtId", identification.elements()), XMLElement("ChrgBr", "SLEV"), remittance]
-                ledger += debtor.elements("Dbtr") + creditor.elements("Cdtr")
+            if details.fields == nil {
+                ledger += [XMLElement("PmtId", identification.elements()), XMLElement("ChrgBr", "SLEV")]
+                // This version of pacs.008 has no field for a mandate.
+                ledger += [remittance(adding: details.agreement.map { Remittance(type: "MANDATE", number: $0) })]
+                ledger +=
+                    details.debtor.elements("Dbtr") + details.creditor.elements("Cdtr", merchant: details.merchant)
                 ledger += [payer.element("DbtrAgt"), payee.element("CdtrAgt")]
             }
         }
@@ -106,20 +90,39 @@ package struct ReportedPayment: Sendable {
             [type.transaction(base, setting: ledger)])
     }
 
-    private var remittance: XMLElement? {
-        let lines = XMLElement.lines("Ustrd", text, limit: 140)
-        return lines.isEmpty ? nil : XMLElement("RmtInf", lines)
+    /// In ISO 20022, the parties of a return keep the roles that they had in its original.
+    private var parties: (debtor: Customer, creditor: Customer) {
+        type == .paymentReturn ? (details.creditor, details.debtor) : (details.debtor, details.creditor)
     }
 
-    /// A narrative reason, or "not specified".
-    private var returnReason: XMLElement {
-        let lines = XMLElement.lines("AddtlInf", text, limit: 105)
-        return XMLElement("RtrRsnInf", [XMLElement("Rsn/Cd", lines.isEmpty ? "MS03" : "NARR")] + lines)
+    private var originalFields: XMLElement {
+        let (debtor, creditor) = parties
+        var fields = [original.map { XMLElement.amount("IntrBkSttlmAmt", $0.amount, currency) }]
+        fields += [.text("MndtRltdInf/DrctDbtMndt/MndtId", details.agreement), remittance(withText: false)]
+        fields += [debtor.ultimate("Dbtr")] + debtor.elements("Dbtr", inside: "/Pty")
+        fields += [debtor.agent?.element("DbtrAgt"), creditor.agent?.element("CdtrAgt")]
+        fields += creditor.elements("Cdtr", inside: "/Pty", merchant: details.merchant) + [creditor.ultimate("Cdtr")]
+        return XMLElement("OrgnlTxRef", fields)
+    }
+
+    private func remittance(withText: Bool = true, adding more: Remittance? = nil) -> XMLElement? {
+        // CINV is a commercial invoice.
+        let own = [details.bill.map { Remittance(type: "CINV", number: $0) }, more].compactMap { $0 }
+        let lines = XMLElement.lines("Ustrd", withText ? details.text : nil, limit: 140)
+        let all = lines + (details.remittance + own).map(\.element)
+        return all.isEmpty ? nil : XMLElement("RmtInf", all)
+    }
+
+    /// The sender's reason, a narrative one, or "not specified".
+    private var returnReason: Reason {
+        var reason = details.returnReason ?? Reason(code: details.text == nil ? "MS03" : "NARR", text: details.text)
+        if record.isUnverifiedRefund { reason.text = "UNVERIFIED" + (reason.text.map { " \($0)" } ?? "") }
+        return reason
     }
 
     /// The pacs.002 with its outcome.
     package var statusReport: OutboundMessage {
-        var status = TransactionStatus(record.id, decision)
+        var status = TransactionStatus(record, decision, declineReason: details.declineReason)
         status.identification = identification
         return .statusReport(
             id: "S-" + record.id.clearingReference, time: time, about: (messageID, type.rawValue), [status])
@@ -128,11 +131,13 @@ package struct ReportedPayment: Sendable {
     /// The camt.054 that tells a party of its booking.
     ///
     /// - Parameter isReversal: it takes the booking back, because the cluster has lost the payment.
-    package func notification(to party: ParticipantID, _ agents: AgentDirectory, isReversal: Bool = false)
+    package func notification(
+        to party: ParticipantID, _ agents: AgentDirectory, _ calendar: ClearingCalendar, isReversal: Bool = false
+    )
         -> OutboundMessage
     {
         let id = (isReversal ? "L" : "") + (party == record.creditor ? "C-" : "D-") + record.id.clearingReference
-        let entry = entry(of: party, agents, isReversal: isReversal)
+        let entry = booking(of: party, agents, calendar, isReversal: isReversal).element
         let fields: [XMLElement?] = [.text("Id", id), Self.account(of: party, currency), entry]
         return OutboundMessage(.notification, id: id, time: time, group: [], [XMLElement("Ntfctn", fields)])
     }
@@ -143,40 +148,56 @@ package struct ReportedPayment: Sendable {
     }
 
     /// The booking in a statement or a notification.
-    func entry(of party: ParticipantID, _ agents: AgentDirectory, isReversal: Bool = false) -> XMLElement {
+    package func booking(
+        of party: ParticipantID, _ agents: AgentDirectory, _ calendar: ClearingCalendar, isReversal: Bool = false
+    ) -> Booking {
         let isCredit = party == record.creditor
-        let amount: [XMLElement?] = [
-            .amount("Amt", record.amount, currency), XMLElement("CdtDbtInd", isCredit != isReversal ? "CRDT" : "DBIT"),
-        ]
+        var booking = Booking(
+            record.id.clearingReference, units: UInt128(record.amount), currency, isCredit: isCredit != isReversal,
+            on: calendar.day(at: time))
+        booking.valueDay = record.id.day
+        booking.isReversal = isReversal
+        booking.code =
+            switch record.kind {
+            case .refund: isCredit ? .issuedReturned : .receivedReturned
+            case .agreementDebit: isCredit ? .debitCollected : .debitPaid
+            default: isCredit ? .received : .issued
+            }
         // Here the schema has the UETR before the TxId. A refund is booked under the references of its original.
         var references = (originalIdentification ?? identification).elements()
         references.swapAt(2, 3)
-        let parties = debtor.elements("Dbtr", inside: "/Pty") + creditor.elements("Cdtr", inside: "/Pty")
-        let banks = [agents[record.id.debtor].element("InstgAgt"), agents[record.creditor].element("InstdAgt")]
-        let details =
-            [XMLElement("Refs", references + [.text("ClrSysRef", record.id.clearingReference)])] + amount
-            + [XMLElement("RltdPties", parties), XMLElement("RltdAgts", banks), remittance]
-        // Payments: received or issued credit transfers; domestic ones, or returns.
-        let isReturn = type == .paymentReturn
-        let family = [
-            XMLElement("Cd", isCredit != isReturn ? "RCDT" : "ICDT"),
-            XMLElement("SubFmlyCd", isReturn ? "RRTN" : "DMCT"),
+        references += [.text("MndtId", details.agreement), .text("ClrSysRef", record.id.clearingReference)]
+        let (debtor, creditor) = parties
+        var customers = debtor.elements("Dbtr", inside: "/Pty") + [debtor.ultimate("Dbtr")]
+        customers += creditor.elements("Cdtr", inside: "/Pty", merchant: details.merchant) + [creditor.ultimate("Cdtr")]
+        let banks = [
+            agents[record.id.debtor].element("InstgAgt"), agents[record.creditor].element("InstdAgt"),
+            debtor.agent?.element("DbtrAgt"), creditor.agent?.element("CdtrAgt"),
         ]
-        let booking: [XMLElement?] = [
-            XMLElement("Sts/Cd", "BOOK"), .time("BookgDt/DtTm", time), .date("ValDt/Dt", record.id.day),
-            .text("AcctSvcrRef", record.id.clearingReference),
-            XMLElement("BkTxCd/Domn", [XMLElement("Cd", "PMNT"), XMLElement("Fmly", family)]),
-            XMLElement("NtryDtls/TxDtls", details),
+        let others: [XMLElement?] = [
+            XMLElement("RltdPties", customers), XMLElement("RltdAgts", banks),
+            .text(details.purpose?.utf8.count == 4 ? "Purp/Cd" : "Purp/Prtry", details.purpose),
+            remittance(), .time("RltdDts/AccptncDtTm", time),
+            type == .paymentReturn ? returnReason.element("RtrInf") : nil,
         ]
-        return XMLElement("Ntry", amount + [isReversal ? XMLElement("RvslInd", "true") : nil] + booking)
+        booking.details = XMLElement("TxDtls", [XMLElement("Refs", references)] + booking.amount + others)
+        return booking
     }
 }
 
 extension Customer {
     /// The party and its account.
-    fileprivate func elements(_ role: String, inside path: String = "") -> [XMLElement?] {
-        [XMLElement(role + path, [.text("Nm", name, limit: 140)]), account.map { Self.element(role + "Acct", $0) }]
+    fileprivate func elements(_ role: String, inside path: String = "", merchant: String? = nil) -> [XMLElement?] {
+        func other(_ path: String, _ id: String?, scheme: String) -> XMLElement? {
+            id.map { XMLElement(path + "/Othr", [.text("Id", $0), XMLElement("SchmeNm/Prtry", scheme)]) }
+        }
+        return [
+            XMLElement(role + path, [.text("Nm", name, limit: 140), other("Id/OrgId", merchant, scheme: "MERCHANT")]),
+            account.map { Self.element(role + "Acct", $0) } ?? other(role + "Acct/Id", accountToken, scheme: "TOKEN"),
+        ]
     }
+
+    fileprivate func ultimate(_ role: String) -> XMLElement? { .text("Ultmt\(role)/Pty/Nm", ultimateName, limit: 140) }
 
     private static func element(_ name: String, _ account: String) -> XMLElement {
         // The token of an account does not depend on spaces, hyphens and case either.
@@ -190,10 +211,11 @@ extension Customer {
     }
 
     /// Checks the form and the check digits of ISO 13616.
-    private static func isIBAN(_ text: String) -> Bool {
+    static func isIBAN(_ text: String) -> Bool {
         let values = text.compactMap { Int(String($0), radix: 36) }
-        guard values.count == text.count, (15...34).contains(values.count), values[..<2].allSatisfy({ $0 >= 10 }),
-            values[2..<4].allSatisfy({ $0 < 10 })
+        guard values.count == text.count, text.prefix(2).allSatisfy(\.isUppercase), (15...34).contains(values.count),
+            values[..<2].allSatisfy({ $0 >= 10 }),
+            values[2..<4].allSatisfy({ $0 < 10 }), (2...98).contains(10 * values[2] + values[3])
         else { return false }
         return (values[4...] + values[..<4]).reduce(0) { ($0 * ($1 < 10 ? 10 : 100) + $1) % 97 } == 1
     }

@@ -13,7 +13,7 @@ package final class Schemas: @unchecked Sendable {
     /// - Parameter folder: has files with ISO's names, such as `pacs.008.001.08.xsd`.
     package init(folder: String) throws {
         XMLElement.prepareLibrary()
-        for name in MessageType.inbound.map(\.rawValue) + MessageType.headers {
+        for name in MessageType.readable.keys.sorted() + MessageType.headers {
             let path = "\(folder)/\(name).xsd"
             let parser = xmlSchemaNewParserCtxt(path)
             defer { xmlSchemaFreeParserCtxt(parser) }

@@ -47,22 +47,6 @@ package struct Identification: Hashable, Sendable {
     }
 }
 
-/// The payer or the payee.
-package struct Customer: Hashable, Sendable {
-    package var name: String?
-    package var account: String?
-
-    package init(name: String?, account: String?) { (self.name, self.account) = (name, account) }
-
-    /// - Parameter role: `Dbtr` or `Cdtr`.
-    init(_ transaction: Field, role: String) throws {
-        name = try transaction.required(role).optional("Nm")?.text(limit: 140)
-        guard let id = try transaction.optional(role + "Acct")?.required("Id") else { return }
-        guard id.element.children.count == 1 else { throw id.error(.invalidContent, "give either IBAN or Othr") }
-        account = try (id.optional("IBAN") ?? id.required("Othr").required("Id")).text(limit: 34)
-    }
-}
-
 /// One transaction of a pacs.008.
 package struct CreditTransfer: Sendable {
     package let identification: Identification
@@ -92,7 +76,20 @@ package struct CreditTransfer: Sendable {
         receiver = try Agent(field.optional("InstdAgt") ?? agents.1)
         (debtor, creditor) = try (Customer(field, role: "Dbtr"), Customer(field, role: "Cdtr"))
         text = try field.optional("RmtInf")?.all("Ustrd").map { try $0.text(limit: 140) }.joined(separator: " ") ?? ""
+        // A creditor could not post a credit whose reference its statement cannot hold.
+        for block in try field.optional("RmtInf")?.all("Strd") ?? [] {
+            _ = try block.optional("CdtrRefInf", "Ref")?.text()
+            for document in try block.all("RfrdDocInf") { _ = try document.optional("Nb")?.text() }
+        }
         (path, element) = (field.path, field.element)
+    }
+
+    /// The error for its first IBAN with wrong check digits, if there is one.
+    package var wrongIBAN: MessageError? {
+        let wrong = element.children.first { $0["Id"]?["IBAN"].map { !Customer.isIBAN($0.text) } == true }
+        return wrong.map {
+            MessageError(.invalidAccount, "the form or the check digits are wrong", at: "\(path)/\($0.name)/Id/IBAN")
+        }
     }
 
     /// What the gateway keeps of it: the element in exclusive canonical XML.
@@ -106,6 +103,8 @@ package struct OriginalReference: Sendable {
     package let definition: String?
     /// The payment that its OrgnlMsgId names, if that is the id of a message of the gateway.
     package let payment: TransactionID?
+    /// Its OrgnlMsgId.
+    package let messageID: String?
     package let day: BusinessDay?
     package let amount: Amount?
     /// The agents of this message, not those of the original.
@@ -124,10 +123,13 @@ package struct OriginalReference: Sendable {
         }
         identification = try Identification(field, prefix: "Orgnl")
         let message = try field.optional("OrgnlGrpInf") ?? group
-        definition = try message?.required("OrgnlMsgNmId").text()
+        // In CBPR+, a bank may know a credit transfer by the name of its translation.
+        let named = try message?.required("OrgnlMsgNmId").text()
+        definition = named == "MT103" ? MessageType.creditTransfer.rawValue : named
         // A return has the UETR of the payment that it gives back.
         if definition?.hasPrefix(MessageType.paymentReturn.name) == true { identification.uetr = nil }
         let id = try message?.required("OrgnlMsgId").text() ?? ""
+        messageID = ["", "NOTPROVIDED", "NONREF"].contains(id) ? nil : id
         payment = id.hasPrefix("P-") ? TransactionID(clearingReference: id.dropFirst(2)) : nil
         guard identification.key != nil || payment != nil else {
             throw field.error(.missingElement, "give OrgnlUETR or OrgnlTxId")
@@ -166,7 +168,8 @@ package struct PaymentReturn: Sendable {
 package struct StatusEnquiry: Sendable {
     package enum Response: Hashable, Sendable {
         case approved
-        case declined(Outcome)
+        /// With the ledger's reason that is nearest to the sender's own.
+        case declined(Outcome, Reason?)
     }
 
     package let original: OriginalReference
@@ -187,8 +190,8 @@ package struct StatusEnquiry: Sendable {
         case "PDNG", "RCVD": break
         case "RJCT":
             let reasons = try field.all("StsRsnInf") + (group?.all("StsRsnInf") ?? [])
-            let code = try reasons.first.flatMap { try $0.optional("Rsn", "Cd") ?? $0.optional("Rsn", "Prtry") }?.text()
-            response = .declined(Self.reason(code))
+            let own = reasons.lazy.compactMap(Reason.init).first
+            response = .declined(Self.reason(own?.code), own)
         default: throw status.error(.invalidContent, "give ACCP, ACTC, ACSP, ACSC, ACCC, ACWP, RJCT, PDNG or RCVD")
         }
     }

@@ -32,6 +32,8 @@ package struct OwnPayments: Sendable {
         var status = Status.booked
         /// How the line contradicts its own id.
         var contradiction: Reconciliation.Finding.Kind?
+
+        package var id: TransactionID { key.id }
     }
 
     /// In the order of a statement.
@@ -68,6 +70,7 @@ package struct OwnPayments: Sendable {
                         reader.errors.add(error)
                         continue
                     }
+                    guard reader.isPayment(lines) else { continue }
                     var id = ids.id(lines.field(reader.idColumn))
                     if id == nil {
                         let text = lines.text(reader.idColumn)
@@ -137,6 +140,12 @@ private struct OwnLineReader {
         )
         (debtorColumn, creditorColumn) = (columns["debtor"], columns["creditor"])
         counterpartyColumn = columns["counterparty"]
+    }
+
+    /// A gateway's statement also has lines that are no payments of the participant.
+    func isPayment(_ lines: CSVLines) -> Bool {
+        guard let type = typeColumn.map(lines.field) else { return true }
+        return !(type.isWord("deposit") || type.isWord("withdrawal") || type.starts(with: "sponsored".utf8))
     }
 
     /// - Parameter id: `nil` = the field is no id.

@@ -30,7 +30,7 @@ extension Outcome {
             .instructingUnknown, .blockedByAuthority:
             .operator
         case .voided, .amountZero, .amountOverLimit, .currencyNotAccepted, .debtorUnknown, .creditorUnknown,
-            .unsupported, .dayClosed, .refundExceeded, .notRefundable, .creditorAccountUnknown:
+            .unsupported, .dayClosed, .refundExceeded, .notRefundable, .creditorAccountUnknown, .accountMissing:
             .instructing
         }
     }

@@ -74,7 +74,8 @@ public struct Instruction: Hashable, Sendable {
     public package(set) var authorisedBy = AuthorisingSide.nobody
     /// The latest time for the decision, in milliseconds since midnight of the id's business day; 0 = no limit.
     public var acceptBy: UInt32 = 0
-    /// The merchant category code (ISO 18245), or another code that the parties agree on. The ledger does not read it.
+    /// The merchant category code (ISO 18245), or another code that the parties agree on. See also
+    /// ``isUnverifiedRefund``.
     public var purpose: UInt16 = 0
     /// In a payment: the authorisation timeout, in units of 100 ms. In a decline: the reason, as the code of
     /// an `Outcome`.

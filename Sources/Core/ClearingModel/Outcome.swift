@@ -52,6 +52,8 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
 
     /// An authority has blocked the payer's or the payee's account. The outcome does not say which.
     case blockedByAuthority = 36
+    /// The payment names no account where an authority has blocked one: the payer's, or either of an unverified refund.
+    case accountMissing = 37
 
     // Decline reasons. The payer's account is meant, not the bank's own position.
     case accountInsufficientFunds = 40
@@ -138,6 +140,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
         case .refundExceeded: ("refundExceeded", "AM09", .final, .none)
         case .notRefundable: ("notRefundable", "FF12", .final, .none)
         case .blockedByAuthority: ("blockedByAuthority", "RR04", .final, .none)
+        case .accountMissing: ("accountMissing", "RR01", .final, .none)
         case .accountInsufficientFunds: ("accountInsufficientFunds", "AM04", .resumable, .fund)
         case .debtorAccountClosed: ("debtorAccountClosed", "AC05", .resumable, .rebind)
         case .accountBlocked: ("accountBlocked", "AC06", .resumable, .unlock)

@@ -28,10 +28,14 @@ public struct Participant: Hashable, Sendable {
     /// It has failed to meet a settlement obligation. Whatever its status, it can neither pay nor withdraw money.
     /// Only `DirectoryChange.defaulted` changes this. A change that replaces the participant leaves it as it is.
     public var isInDefault: Bool
+    /// A gateway responds in its place, so nobody checks its debits as they come. Its floor limit is 0, unless a
+    /// permission names this participant alone and has a daily cap. Only `DirectoryChange.standIn` changes this.
+    public var hasStandIn: Bool
 
     public init(
         id: ParticipantID, kind: ParticipantKind, status: ParticipantStatus = .active, currency: UInt16,
-        netDebitCap: UInt64, responseTimeout: UInt16 = Participant.defaultResponseTimeout, isInDefault: Bool = false
+        netDebitCap: UInt64, responseTimeout: UInt16 = Participant.defaultResponseTimeout, isInDefault: Bool = false,
+        hasStandIn: Bool = false
     ) {
         self.id = id
         self.kind = kind
@@ -40,6 +44,7 @@ public struct Participant: Hashable, Sendable {
         self.netDebitCap = netDebitCap
         self.responseTimeout = responseTimeout
         self.isInDefault = isInDefault
+        self.hasStandIn = hasStandIn
     }
 
     /// One second.

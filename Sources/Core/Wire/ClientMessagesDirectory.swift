@@ -2,7 +2,7 @@ import SuanpanClearingModel
 
 /// One change of the directory. The case contains the new item.
 public enum DirectoryChange: Hashable, Sendable {
-    /// Adds the participant, or replaces the participant with the same id. It neither begins nor ends a default.
+    /// Adds the participant, or replaces the participant with the same id. Default and stand-in stay as they are.
     case participant(Participant)
     /// Adds the permission, or replaces the permission with the same instructing participant and the same debtors.
     case permission(Permission)
@@ -16,6 +16,8 @@ public enum DirectoryChange: Hashable, Sendable {
     case profile(ParticipantProfile)
     /// Blocks an account, or replaces or lifts its block.
     case block(AccountBlock)
+    /// Says whether a gateway stands in for a participant: see `Participant.hasStandIn`.
+    case standIn(ParticipantID, Bool)
 }
 
 /// Why the directory refused a change. The directory then refuses the whole request.

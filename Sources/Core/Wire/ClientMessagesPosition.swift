@@ -50,6 +50,8 @@ public struct PositionReply: ClientMessage, Hashable {
     /// `nil` = the shard does not know the participant. Then all amounts are 0.
     public var status: ParticipantStatus?
     public var isInDefault = false
+    /// See `Participant.hasStandIn`.
+    public var hasStandIn = false
     public var currency: UInt16
     public var applied: LogIndex
     public var directoryVersion: DirectoryVersion
@@ -93,7 +95,7 @@ public struct PositionReply: ClientMessage, Hashable {
         try coder.field(&code)
         status = ParticipantStatus(rawValue: code)
         try coder.check(status != nil || code == 0, "participant status", code)
-        try coder.field(&isInDefault, "participant default")
+        try coder.participantFlags(isInDefault: &isInDefault, hasStandIn: &hasStandIn)
         try coder.field(&currency)
         try coder.zeros(2, "position padding")
         try coder.field(&applied)

@@ -16,7 +16,19 @@ extension Participant: WireStruct {
         try coder.field(&netDebitCap)
         try coder.field(&responseTimeout)
         try coder.check(responseTimeout <= Limits.longestTimeout, "participant response timeout", responseTimeout)
-        try coder.field(&isInDefault, "participant default")
+        try coder.participantFlags(isInDefault: &isInDefault, hasStandIn: &hasStandIn)
+    }
+}
+
+extension FieldCoder {
+    /// One byte: 1 = in default, 2 = stand-in.
+    @inlinable
+    mutating func participantFlags(isInDefault: inout Bool, hasStandIn: inout Bool) throws(WireError) {
+        var flags: UInt8 = (isInDefault ? 1 : 0) | (hasStandIn ? 2 : 0)
+        try field(&flags)
+        try check(flags <= 3, "participant flags", flags)
+        isInDefault = flags & 1 != 0
+        hasStandIn = flags & 2 != 0
     }
 }
 
@@ -141,22 +153,26 @@ extension ClusterSecret: WireStruct {
     }
 }
 
-/// A tag (1 participant, 2 permission, 3 calendar overrides, 4 merchant, 5 default, 6 profile, 7 block), then the item.
+/// A tag (1 participant, 2 permission, 3 calendar overrides, 4 merchant, 5 default, 6 profile, 7 block, 8 stand-in),
+/// then the item.
 extension DirectoryChange: WireValue {
     public func encode(into writer: inout WireWriter) {
         func write(_ tag: UInt8, _ item: some WireValue) {
             writer.u8(tag)
             item.encode(into: &writer)
         }
+        func write(_ tag: UInt8, _ participant: ParticipantID, _ flag: Bool) {
+            writer.u8(tag)
+            writer.id(participant)
+            writer.u8(flag ? 1 : 0)
+        }
         switch self {
         case .participant(let participant): write(1, participant)
         case .permission(let permission): write(2, permission)
         case .calendar(let overrides): write(3, overrides)
         case .merchant(let merchant): write(4, merchant)
-        case .defaulted(let participant, let isInDefault):
-            writer.u8(5)
-            writer.id(participant)
-            writer.u8(isInDefault ? 1 : 0)
+        case .defaulted(let participant, let isInDefault): write(5, participant, isInDefault)
+        case .standIn(let participant, let hasStandIn): write(8, participant, hasStandIn)
         case .profile(let profile): write(6, profile)
         case .block(let block): write(7, block)
         }
@@ -169,10 +185,10 @@ extension DirectoryChange: WireValue {
         case 2: self = .permission(try Permission(decoding: &reader))
         case 3: self = .calendar(try CalendarOverrides(decoding: &reader))
         case 4: self = .merchant(try Merchant(decoding: &reader))
-        case 5:
+        case 5, 8:
             let (participant, flag): (ParticipantID, UInt8) = (try reader.id(), try reader.u8())
-            guard flag <= 1 else { throw .invalid(field: "participant default", value: UInt64(flag)) }
-            self = .defaulted(participant, flag == 1)
+            guard flag <= 1 else { throw .invalid(field: "participant flag", value: UInt64(flag)) }
+            self = tag == 5 ? .defaulted(participant, flag == 1) : .standIn(participant, flag == 1)
         case 6: self = .profile(try ParticipantProfile(decoding: &reader))
         case 7: self = .block(try AccountBlock(decoding: &reader))
         default: throw .invalid(field: "directory item", value: UInt64(tag))

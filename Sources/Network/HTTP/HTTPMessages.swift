@@ -51,6 +51,9 @@ package struct HTTPResponse: Sendable {
     package var status: HTTPResponseStatus
     package var headers: HTTPHeaders
     package var body: ByteBuffer
+    /// Makes the next part of a body that is too long for memory, or returns `nil` at its end. `body` is the first
+    /// part. Only `HTTPConnection.stream` sends the others.
+    package var nextPart: (@Sendable () async throws -> ByteBuffer?)?
 
     package var text: String { String(buffer: body) }
     package var bytes: ByteBufferView { body.readableBytesView }

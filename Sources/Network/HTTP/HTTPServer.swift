@@ -121,6 +121,26 @@ package struct HTTPConnection: Sendable {
         channel.eventLoop.execute { reader.value.send(response) }
     }
 
+    /// Sends a response in chunks, and makes each part only when the one before has left. After an error it closes the
+    /// connection without the last chunk, so that the caller cannot take the body for a whole one.
+    ///
+    /// - Precondition: the request is in HTTP/1.1. The caller calls `endStream` afterwards.
+    package func stream(_ response: HTTPResponse) async {
+        do {
+            try await channel.eventLoop.submit { reader.value.begin(response, ("Transfer-Encoding", "chunked")) }.get()
+            var next: ByteBuffer? = response.body
+            while let part = next {
+                try await channel.eventLoop.flatSubmit { reader.value.send(part) }.get()
+                next = try await response.nextPart?()
+            }
+        } catch {
+            channel.eventLoop.execute { reader.value.abandon() }
+        }
+    }
+
+    /// Sends the last chunk, unless the stream has failed. Only the connection's event loop may call it.
+    package func endStream() { reader.value.endChunks() }
+
     /// Responds with server-sent events. They last as long as the connection.
     package func beginEvents() {
         // A browser that closes its side has left.

@@ -148,17 +148,36 @@ final class RequestReader: ChannelInboundHandler {
     // MARK: Responses
 
     func send(_ response: HTTPResponse) {
+        begin(response, ("Content-Length", "\(response.body.readableBytes)"))
+        end(after: send(head?.method == .HEAD ? ByteBuffer() : response.body))
+    }
+
+    /// - Parameter framing: the header that says where the body ends.
+    func begin(_ response: HTTPResponse, _ framing: (name: String, value: String)) {
         var headers = response.headers
-        headers.add(name: "Content-Length", value: "\(response.body.readableBytes)")
+        headers.add(name: framing.name, value: framing.value)
         headers.add(contentsOf: server.headers)
         if server.isDraining { staysOpen = false }
         if !staysOpen { headers.add(name: "Connection", value: "close") }
-        // Without keep-alive, the kernel limits the time.
-        if limits.keepAlive != nil { deadline = .now() + limits.timeout + limits.time(for: response.bytes.count) }
-        let body = head?.method == .HEAD ? ByteBuffer() : response.body
         let head = HTTPResponseHead(version: .http1_1, status: response.status, headers: headers)
         channel.write(HTTPServerResponsePart.head(head), promise: nil)
-        channel.writeAndFlush(HTTPServerResponsePart.body(.byteBuffer(body))).assumeIsolated().whenComplete { _ in
+    }
+
+    func send(_ part: ByteBuffer) -> EventLoopFuture<Void> {
+        // Without keep-alive, the kernel limits the time.
+        if limits.keepAlive != nil { deadline = .now() + limits.timeout + limits.time(for: part.readableBytes) }
+        return channel.writeAndFlush(HTTPServerResponsePart.body(.byteBuffer(part)))
+    }
+
+    func abandon() {
+        phase = .ending
+        close()
+    }
+
+    func endChunks() { if phase == .responding { end(after: channel.writeAndFlush(HTTPServerResponsePart.end(nil))) } }
+
+    private func end(after lastWrite: EventLoopFuture<Void>) {
+        lastWrite.assumeIsolated().whenComplete { _ in
             guard self.limits.keepAlive != nil else { return self.close() }
             // Not at once: a row of requests that get their responses at once would be a recursion.
             self.channel.eventLoop.assumeIsolated().execute { self.responseHasLeft() }

@@ -91,7 +91,7 @@ extension DirectoryFile {
             }
         case .permission(let one): fields(csv: csv([one]))
         case .merchant(let one): fields(csv: csv([one]))
-        case .calendar, .defaulted, .block: []
+        case .calendar, .defaulted, .standIn, .block: []
         }
     }
 

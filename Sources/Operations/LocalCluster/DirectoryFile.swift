@@ -199,6 +199,7 @@ package struct DirectoryFile: Sendable {
         case .merchant(let merchant): "merchant \(merchant.id)"
         case .profile(let profile): "profile of \(profile.participant)"
         case .defaulted(let id, _): "default of \(id)"
+        case .standIn(let id, _): "stand-in of \(id)"
         case .block(let block): "block of token \(Int64(bitPattern: block.account)) at \(block.participant)"
         case .calendar: "calendar"
         }
@@ -253,6 +254,12 @@ package struct DirectoryFile: Sendable {
                 if case .one(let debtor) = permission.debtors, known[debtor] == nil {
                     report("debtors", .unknownDebtor)
                 }
+                if case .one(let debtor) = permission.debtors, known[debtor]?.hasStandIn == true,
+                    permission.status == .active, permission.floorLimit > 0, permission.dailyCap == 0
+                {
+                    report(
+                        "dailyCap", because: "participant \(debtor) has stand-in, so a floor limit needs a daily cap")
+                }
                 // The ledger has only minor units. They must not mean another sum in the debtor's currency.
                 if let currency,
                     let other = permission.debtors.currencies(among: known).subtracting([currency.number]).min()
@@ -277,7 +284,7 @@ package struct DirectoryFile: Sendable {
             case .merchant(let merchant):
                 if known[merchant.acquirer] == nil { report("acquirer", .unknownAcquirer) }
                 allMerchants.insert(merchant.id)
-            case .calendar, .defaulted, .block: break
+            case .calendar, .defaulted, .standIn, .block: break
             }
         }
         do throws(TooManyParticipants) { try topology.check(participants: known.count) } catch {

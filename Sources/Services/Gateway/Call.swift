@@ -12,9 +12,14 @@ struct Call: Sendable {
     /// The parts of the path that stand for the route's `*`.
     let parameters: [String]
     let members: [ParticipantID: Member]
+    /// Each transaction of an ISO 20022 message may cause so many look-ups.
+    var lookUpsOfTransaction = 0
 
     /// The participants for which the caller may act here.
     var parties: [ParticipantID] { caller.participants.filter { members[$0] != nil } }
+
+    /// Whose quotas the request uses.
+    var holder: Caller { caller.participants.first.map { .participant($0) } }
 
     /// - Throws: `forbidden` unless the caller may act for this participant.
     func member(_ participant: ParticipantID) throws -> Member {
@@ -68,10 +73,13 @@ struct Call: Sendable {
 
 extension HTTPResponse {
     init(json value: some Encodable, type: String = "application/json", status: HTTPResponseStatus = .ok) {
-        var body = ByteBuffer(bytes: JSON.bytes(value))
+        self.init(bytes: JSON.bytes(value), type: type, status: status)
         body.writeString("\n")
+    }
+
+    init(bytes: [UInt8], type: String = "application/json", status: HTTPResponseStatus = .ok) {
         self.init("", type: type, status: status)
-        self.body = body
+        body = ByteBuffer(bytes: bytes)
     }
 
     init(_ problem: Problem) {
@@ -81,8 +89,7 @@ extension HTTPResponse {
 
     /// A refusal of the HTTP server, in the format of its route.
     init(_ error: HTTPError, route: String? = nil) {
-        let code = Problem.Code.allCases.first { $0.row.status == error.status.code } ?? .malformed
-        let problem = Problem(code, error.description)
+        let problem = Problem(error)
         self.init(problem)
         if route == Gateway.iso20022Route { self = with(rejectionOf: problem) }
         for (name, value) in error.headers { headers.replaceOrAdd(name: name, value: value) }

@@ -1,6 +1,5 @@
 import NIOCore
 import NIOHTTP1
-import NIOPosix
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanGatewayModel
@@ -13,7 +12,7 @@ import Synchronization
 
 extension Gateway {
     /// So many rows are under way at once. Other callers get their turns between them.
-    private static let portion = 1_000
+    private static let portion = 200
 
     private struct BatchSummary: Encodable {
         struct Total: Encodable {
@@ -29,6 +28,9 @@ extension Gateway {
         let all, accepted, rejected, open: Total
         let warnings: [Problem.Field]
         var file, rejectedFile: String?
+        /// Only in a preview.
+        var rows: [PaymentView]?
+        var needsTotal: Bool?
 
         init(_ batch: Batch, _ views: [PaymentView], warnings: [FileError]) {
             (currency, all, open) = (batch.currency.letters, Total(views), Total(views.filter { !$0.isFinal }))
@@ -59,10 +61,17 @@ extension Gateway {
             throw Problem(.unavailable, "the cluster has no open business day yet: upload the file again")
         }
         let past = try await history(of: batch, open: open, with: client)
-        let review = try await NIOThreadPool.singleton.runIfActive { batch.review(past.history, open: open) }
+        let review = batch.review(past.history, open: open)
         guard review.mistakes.isEmpty else { throw Problem(.invalid, "nothing was sent", in: review.mistakes) }
         var views = zip(batch.rows, review.decisions).map { PaymentView($0.submission, $1) }
-        if isPreview { return HTTPResponse(json: BatchSummary(batch, views, warnings: review.repeats)) }
+        let hasOpenRows = !views.allSatisfy(\.isFinal)
+        if hasOpenRows, !isPreview || call.query("total") != nil { try batch.requireWhole(total: call.query("total")) }
+        if isPreview {
+            var summary = BatchSummary(batch, views, warnings: review.repeats)
+            summary.rows = format == "json" ? views : nil
+            summary.needsTotal = hasOpenRows && batch.needsTotal
+            return HTTPResponse(json: summary)
+        }
         // A number confirms only what the clerk has seen, not warnings that have come since.
         guard review.repeats.count <= confirmed else {
             let detail = "nothing was sent: to pay these rows again, add confirm=\(review.repeats.count) to the query"
@@ -85,14 +94,12 @@ extension Gateway {
             guard views[rows.indices].contains(where: \.isFinal) else { break }
         }
         // Rows are paid. So nothing may throw now, not even in a task that the gateway's stop has cancelled.
-        return await Self.render { [views, problems] in
-            var summary = BatchSummary(batch, views, warnings: review.repeats)
-            let status: HTTPResponseStatus = summary.open.count == 0 ? .ok : .accepted
-            let (file, rejected) = (batch.file(of: views, problems: problems), batch.rejectedFile(of: views))
-            (summary.file, summary.rejectedFile) = (file, rejected)
-            if format == "json" { return HTTPResponse(json: summary, status: status) }
-            return HTTPResponse(format == "csv" ? file : rejected, type: "text/csv; charset=utf-8", status: status)
-        }
+        var summary = BatchSummary(batch, views, warnings: review.repeats)
+        let status: HTTPResponseStatus = summary.open.count == 0 ? .ok : .accepted
+        let (file, rejected) = (batch.file(of: views, problems: problems), batch.rejectedFile(of: views))
+        (summary.file, summary.rejectedFile) = (file, rejected)
+        if format == "json" { return HTTPResponse(json: summary, status: status) }
+        return HTTPResponse(format == "csv" ? file : rejected, type: "text/csv; charset=utf-8", status: status)
     }
 
     private func read(batch bytes: [UInt8], of debtor: ParticipantID, with client: SuanpanClient) async throws -> Batch
@@ -101,11 +108,9 @@ extension Gateway {
             throw Problem(.notFound, "the cluster does not know participant \(debtor)")
         }
         let agents = try await agentCache.agents(of: self) { _ in false }
-        return try await NIOThreadPool.singleton.runIfActive { [key] in
-            try Batch(bytes, debtor: debtor, currency: currency, key: key) {
-                let found = agents.participants(Agent(identifier: $0), in: currency)
-                return found.count == 1 ? found.first : nil
-            }
+        return try Batch(bytes, debtor: debtor, currency: currency, key: key) {
+            let found = agents.participants(Agent(identifier: $0), in: currency)
+            return found.count == 1 ? found.first : nil
         }
     }
 
@@ -146,7 +151,9 @@ extension Gateway {
             }
             let ids = Array(stored.union(kept))
             var decided: [TransactionID] = []
-            for (id, decision) in zip(ids, try await client.query(ids)) {
+            var decisions: [Decision] = []
+            for part in ids.parts(of: Self.portion) { decisions += try await client.query(Array(part)) }
+            for (id, decision) in zip(ids, decisions) {
                 // The inbox may not know yet that the cluster has lost the payment.
                 let isSame = decision.status == .decided && decision.outcome == traces[id]?.decision?.outcome
                 if traces[id] != nil, isSame || decision.status == .expired { continue }
@@ -161,8 +168,14 @@ extension Gateway {
                 }
             }
             let unsettled = keys.filter { traces[$0.id]?.record == nil }
-            for (key, bytes) in zip(unsettled, try await messages.get(unsettled)) {
-                if let message = bytes.flatMap({ try? Message(json: $0) }) { traces[key.id]?.messages.append(message) }
+            for part in unsettled.parts(of: 100) {
+                for (key, bytes) in zip(part, try await messages.get(Array(part))) {
+                    guard let whole = bytes.flatMap({ try? Message(json: $0) }) else { continue }
+                    // The review needs no more, and whole messages would take much memory.
+                    let payee = Party(participant: whole.creditor?.participant, account: whole.creditor?.account)
+                    let message = Message(id: whole.id, amount: whole.amount, currency: whole.currency, creditor: payee)
+                    traces[key.id]?.messages.append(message)
+                }
             }
             for (id, trace) in traces { past.history[id.sequence, default: [:]][id.day] = trace }
             past.sequences += sequences
@@ -172,7 +185,14 @@ extension Gateway {
     }
 
     private func storedKeys(of debtor: ParticipantID, _ sequences: [UInt64]) async throws -> [MessageKey] {
-        try await messages.keys(debtor: debtor, instructing: debtor, days: messageDays, sequences: sequences)
+        // Each reference of a full batch may have been used on every day.
+        let limit = Batch.maximumRows * (MessageStore.keptDays + 5)
+        let keys = try await messages.keys(
+            debtor: debtor, instructing: debtor, days: messageDays, sequences: sequences, limit: limit)
+        guard keys.count < limit else {
+            throw Problem(.tooLarge, "these references were used too often: take new ones")
+        }
+        return keys
     }
 
     /// Stores the messages of the open rows, and then looks for others that are new. So of two gateways that get the

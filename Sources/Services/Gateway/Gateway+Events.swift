@@ -2,6 +2,9 @@ import SuanpanClearingModel
 import SuanpanGatewayModel
 import SuanpanGatewayStore
 import SuanpanHTTP
+import SuanpanISO20022
+import SuanpanText
+import SuanpanWire
 
 /// What a line of the feed means for one participant.
 package struct Event: Sendable, Encodable {
@@ -27,7 +30,7 @@ package struct Event: Sendable, Encodable {
     private(set) var was: Kind?
     package private(set) var payment: PaymentView
     /// The same in ISO 20022 messages, by their names.
-    var iso20022: [String: String]?
+    private var iso20022: [String: String]?
 
     /// `nil` for a note or a claim, and for a request that the gateway declines because its message is missing.
     package init?(_ payment: PaymentView, for participant: ParticipantID) {
@@ -46,23 +49,40 @@ package struct Event: Sendable, Encodable {
         self.payment = payment
     }
 
+    /// - Parameter isLost: then a booking has only its reversal.
+    fileprivate mutating func addISO20022(
+        for party: ParticipantID, _ agents: AgentDirectory, _ calendar: ClearingCalendar, isLost: Bool
+    ) {
+        var messages: [OutboundMessage] = []
+        if let reported = payment.reported {
+            // Only the creditor gets a transfer: a debtor's bank would take it for a credit.
+            let isRequest = type == .authorisationRequest && payment.record.creditor == party
+            if !isLost, isRequest || type == .credit { messages.append(reported.transfer(agents)) }
+            if !isLost, payment.isFinal { messages.append(reported.statusReport) }
+            if [.debit, .credit].contains(type) {
+                messages.append(reported.notification(to: party, agents, calendar, isReversal: isLost))
+            }
+        }
+        iso20022 = Dictionary(uniqueKeysWithValues: messages.map { ($0.type.name, $0.document) })
+    }
+
     /// The event that takes this one back.
     package var lost: Event {
         var event = self
         (event.type, event.was) = (.lost, type)
-        event.payment = PaymentView(payment.record, nil, message: payment.message, id: payment.id)
+        event.payment.decision = nil
         return event
     }
 }
 
 extension Gateway {
-    struct EventPage: Encodable {
-        let events: [Event]
-        let next: String
-    }
+    /// A page ends early when it has so many bytes. Other members choose how large their messages are.
+    private static let pageBytes = 8 << 20
+    /// So many events are read and described in one step.
+    static let eventsOfStep = 50
 
     /// `GET /v1/events`
-    func events(_ call: Call) async throws -> EventPage {
+    func events(_ call: Call) async throws -> HTTPResponse {
         let participant = try call.participant(call.query("participant"))
         let (wait, last) = (try call.wait(default: 0), try call.number("last", in: 0...1_000))
         let format = try call.choice("format", of: ["json", "iso20022"])
@@ -75,10 +95,45 @@ extension Gateway {
             }
         }
         let client = try call.member(participant).client
-        let page =
-            if let last { try await inbox.page(of: participant, last: last) } else {
-                try await inbox.page(of: participant, after: cursor, wait: wait, forks: client.fork)
+        let agents = format == "json" ? nil : try await agentCache.agents(of: self)
+        // A poll waits without a turn.
+        if last == nil, wait > .zero {
+            _ = try await inbox.page(of: participant, after: cursor, limit: 1, wait: wait, forks: client.fork)
+        }
+        return try await eventPages.run(for: call.holder) {
+            let (events, next) =
+                if let last { try await self.events(of: participant, last: last, agents) } else {
+                    try await self.events(of: participant, after: cursor, forks: client.fork, agents)
+                }
+            var response = HTTPResponse(#"{"events":["#, type: "application/json")
+            for (index, event) in events.enumerated() {
+                if index > 0 { response.body.writeString(",") }
+                response.body.writeBytes(event)
             }
+            response.body.writeString(#"],"next":"\#(next)"}\#n"#)
+            return response
+        }
+    }
+
+    /// The events in JSON, and the cursor after them.
+    private typealias EventPage = (events: [[UInt8]], next: EventCursor)
+
+    private static func isFull(_ events: [[UInt8]]) -> Bool { events.reduce(0) { $0 + $1.count } >= pageBytes }
+
+    private func events(of party: ParticipantID, last: Int, _ agents: AgentDirectory?) async throws -> EventPage {
+        let page = try await inbox.page(of: party, last: last)
+        var events: [[UInt8]] = []
+        for lines in page.lines.parts(of: Self.eventsOfStep).reversed() where !Self.isFull(events) {
+            try Task.checkCancellation()
+            events = try await encoded(Array(lines), for: party, agents, areLost: false) + events
+        }
+        return (events, page.next)
+    }
+
+    private func events(
+        of party: ParticipantID, after cursor: EventCursor?, forks: Inbox.Forks, _ agents: AgentDirectory?
+    ) async throws -> EventPage {
+        var page = try await inbox.page(of: party, after: cursor, limit: Self.eventsOfStep, forks: forks)
         if page.hasGap {
             var problem = Problem(
                 .expired,
@@ -87,8 +142,27 @@ extension Gateway {
             problem.next = "\(page.next)"
             throw problem
         }
-        var events = try await views(of: page.lost + page.lines).compactMap { Event($0, for: participant) }
-        if format != "json" { events = try await withISO20022(events, of: participant, areLost: !page.lost.isEmpty) }
-        return EventPage(events: page.lost.isEmpty ? events : events.map(\.lost), next: "\(page.next)")
+        var events = try await encoded(page.lost + page.lines, for: party, agents, areLost: !page.lost.isEmpty)
+        for _ in 1..<1_000 / Self.eventsOfStep {
+            guard page.lines.count == Self.eventsOfStep, !Self.isFull(events), !Task.isCancelled else { break }
+            let more = try await inbox.page(of: party, after: page.next, limit: Self.eventsOfStep, forks: forks)
+            // The caller's next request learns of a gap or a loss.
+            if more.lines.isEmpty { break }
+            page = more
+            events += try await encoded(page.lines, for: party, agents, areLost: false)
+        }
+        return (events, page.next)
+    }
+
+    /// - Parameter agents: with them, each event has its ISO 20022 messages too.
+    private func encoded(_ lines: [FeedLine], for party: ParticipantID, _ agents: AgentDirectory?, areLost: Bool)
+        async throws -> [[UInt8]]
+    {
+        let calendar = reader.topology.calendar
+        return try await described(lines, for: party).compactMap { view in
+            guard var event = Event(view, for: party) else { return nil }
+            if let agents { event.addISO20022(for: party, agents, calendar, isLost: areLost) }
+            return JSON.bytes(areLost ? event.lost : event)
+        }
     }
 }

@@ -37,6 +37,19 @@ extension Gateway {
         return lag < 3 ? 0 : lag
     }
 
+    /// Waits some seconds until the inbox has all events of a member that were decided before this call.
+    func awaitInbox(of member: ParticipantID) async throws {
+        // The feed of a new member begins a moment after it was added.
+        for _ in 0..<10 {
+            if let feed = feeds.withLock({ $0.first { $0.participants.contains(member) } }) {
+                if try await feed.awaitInbox(for: .seconds(5)) { return }
+                break
+            }
+            try await Task.sleep(for: .milliseconds(100))
+        }
+        throw Problem(.unavailable, "the gateway still lacks some of your events: send the same request again")
+    }
+
     /// What the gateway itself responds to these requests to its members. The members respond to the others.
     func responses(to requests: [FeedLine]) async -> [Instruction] {
         let (members, views) = (members, try? await views(of: requests))

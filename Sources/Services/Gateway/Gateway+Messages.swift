@@ -43,9 +43,7 @@ extension Gateway {
         guard payment.message != nil, payment.record.messageDigest == digest,
             let bytes = try await messages.get([MessageKey(id: id.transaction, digest: digest)])[0]
         else { throw Problem(.notFound, "the store has no message of this payment with this digest") }
-        var response = HTTPResponse("", type: "application/json")
-        response.body = ByteBuffer(bytes: bytes)
-        return response
+        return HTTPResponse(bytes: bytes)
     }
 }
 

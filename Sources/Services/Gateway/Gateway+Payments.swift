@@ -31,23 +31,34 @@ extension Gateway {
             throw Problem(.invalid, parameter: "id", "the payee refunds, so the id begins with \(payee)-\(payee)-")
         }
         let order = try call.body(RefundOrder.self)
-        let original = try await original(order.original, paidTo: payee, with: client)
-        return try await respond(to: order.submission(id, of: original, key: key), with: client, wait: wait)
+        var (original, objection): (Instruction?, Problem?)
+        do {
+            original = try await self.original(order.original, paidTo: payee, with: client)
+        } catch {
+            objection = Problem(error)
+        }
+        var submission = try order.submission(id, of: original, key: key)
+        if let objection { submission.objection = objection }
+        return try await respond(to: submission, with: client, wait: wait)
     }
 
-    /// The record of a payment that is to be refunded; `nil` = neither cluster nor inbox keeps it.
+    /// The record of a payment that is to be refunded; `nil` = neither cluster nor inbox has its whole day.
     ///
     /// - Throws: `notFound` unless it has paid this participant.
-    func original(_ id: PaymentID, paidTo payee: ParticipantID, with client: SuanpanClient) async throws -> Instruction?
+    private func original(_ id: PaymentID, paidTo payee: ParticipantID, with client: SuanpanClient) async throws
+        -> Instruction?
     {
         var found: PaymentView?
         do {
             found = try await payment(id, seenBy: [payee], with: [client])
         } catch ClientError.outcomeUnknown(.expired) {
-            let lines = try await inbox.lines(of: payee, sequences: [id.transaction.sequence])
-                .filter { $0.payment.id == id.transaction && $0.decision.isFinal }
-            if lines.isEmpty { return nil }
-            found = try await views(of: lines).first { id.names($0.record, message: $0.message) }
+            var line = try await finalLine(of: id.transaction, for: payee)
+            if line == nil {
+                try await awaitInbox(of: payee)
+                line = try await finalLine(of: id.transaction, for: payee)
+            }
+            if line == nil, try await inbox.mayLack(id.transaction.day, of: payee) { return nil }
+            found = try await views(of: line.map { [$0] } ?? []).first { id.names($0.record, message: $0.message) }
         } catch let problem as Problem where problem.code == .notFound {
             found = nil
         }
@@ -55,6 +66,11 @@ extension Gateway {
             throw Problem(.notFound, pointer: "#/original", "no accepted payment with this id has paid \(payee)")
         }
         return found.record
+    }
+
+    /// The final outcome of a payment, if the inbox of this party has it.
+    func finalLine(of id: TransactionID, for party: ParticipantID) async throws -> FeedLine? {
+        try await inbox.lines(of: party, sequences: [id.sequence]).first { $0.payment.id == id && $0.decision.isFinal }
     }
 
     private func respond(to submission: Submission, with client: SuanpanClient, wait: Duration) async throws
@@ -92,7 +108,8 @@ extension Gateway {
     /// `GET /v1/payments/{id}`
     func payment(of call: Call) async throws -> PaymentView {
         let parties = call.parties
-        return try await payment(call.id(), seenBy: parties, with: parties.map { try call.member($0).client })
+        let view = try await payment(call.id(), seenBy: parties, with: parties.map { try call.member($0).client })
+        return await described(view, for: parties.first(where: view.isVisible) ?? .none)
     }
 
     /// `PUT /v1/payments/{id}/authorisation`
@@ -112,6 +129,7 @@ extension Gateway {
         if request.isFinal { return request }
         let record = try response.record(for: request.record)
         let client = try call.member(authoriser).client
+        if case .declined(let outcome, let own?) = response { await keep(own, ofDecline: outcome, of: request.record) }
         var decision = try await end(with: record, by: client, within: wait)
         // The reservation has ended since the look-up, and only the sender's cancellation leaves no trace of it.
         if decision?.outcome == .notReserved { decision?.outcomeCode = Outcome.voided.rawValue }
@@ -119,7 +137,7 @@ extension Gateway {
         if decision?.status == .idConflict {
             return try await payment(request.id, seenBy: [authoriser], with: [client])
         }
-        return PaymentView(record, decision, message: request.message, id: request.id)
+        return await described(PaymentView(record, decision, message: request.message, id: request.id), for: authoriser)
     }
 
     /// `PUT /v1/payments/{id}/cancellation`

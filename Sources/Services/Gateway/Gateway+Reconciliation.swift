@@ -11,18 +11,35 @@ extension Gateway {
     func reconcile(_ call: Call) async throws -> HTTPResponse {
         let (participant, window) = (try call.participant(call.parameters[0]), try call.window())
         let isPartial = try call.choice("partial", of: ["false", "true"]) == "true"
-        return try await withStatement(of: participant, window: window) { statement in
-            await Self.render {
-                do {
-                    return HTTPResponse(json: try Differences(call.request.body, statement, isPartial: isPartial))
-                } catch let errors as OwnPayments.Errors {
-                    let detail = "the list has \(errors.count.counted("mistake"))"
-                    return HTTPResponse(Problem(.invalid, detail, in: errors.list))
-                } catch {
-                    return HTTPResponse(Problem(error))
+        let statement = try await statement(of: participant, window: window)
+        do {
+            let own = try call.request.body.withUnsafeReadableBytes {
+                try OwnPayments(csv: $0, of: participant, currency: statement.currency, window: window) {
+                    PaymentID($0)?.transaction
                 }
             }
+            return HTTPResponse(json: try await compare(own, with: statement, isPartial: isPartial))
+        } catch let errors as OwnPayments.Errors {
+            throw Problem(.invalid, "the list has \(errors.count.counted("mistake"))", in: errors.list)
         }
+    }
+
+    /// The statement may have any size. So of the payments that the list lacks, only the first are kept.
+    private func compare(_ own: OwnPayments, with statement: CheckedStatement, isPartial: Bool) async throws
+        -> Differences
+    {
+        let listed = Set(own.payments.map(\.id))
+        var collector = StatementCollector(participant: statement.participant, window: statement.window)
+        var unlisted: [TransactionID: PaymentID] = [:]
+        var lines = lines(of: statement)
+        while let some = try await lines.next()?.filter({ $0.payment.kind?.isPayment == true }) {
+            let others = Array(
+                some.filter { !listed.contains($0.payment.id) }.prefix(Differences.shown - unlisted.count))
+            for view in try await views(of: others) { unlisted[view.record.id] = view.id }
+            collector.receive(some.filter { listed.contains($0.payment.id) } + others)
+        }
+        let count = Int(statement.sums.payments.debitCount + statement.sums.payments.creditCount)
+        return try Differences(own, collector.take(), of: count, ids: unlisted, isPartial: isPartial)
     }
 }
 
@@ -36,27 +53,23 @@ private struct Differences: Encodable {
     /// Of the statement, and of the list without its rejected rows and those of other windows.
     let payments, listed: Int
     let differences: Int
-    /// The first thousand.
+    static let shown = 1_000
     let findings: [Finding]
     /// The list's columns that were not compared.
     let otherColumns: [String]
 
-    init(_ list: ByteBuffer, _ statement: CheckedStatement, isPartial: Bool) throws {
-        guard let currency = CurrencyCode(number: statement.sums.currency) else {
-            throw Problem(.notFound, "the participant's currency is not in ISO 4217")
-        }
-        let own = try list.withUnsafeReadableBytes {
-            try OwnPayments(csv: $0, of: statement.participant, currency: currency, window: statement.window) {
-                PaymentID($0)?.transaction
-            }
-        }
-        var collector = StatementCollector(participant: statement.participant, window: statement.window)
-        collector.receive(statement.views.compactMap { view in view.decision.map { FeedLine($0, view.record) } })
-        let all = try Reconciliation(own, collector.take(), isPartial: isPartial)
-        let ids = Dictionary(statement.views.map { ($0.record.id, $0.id) }) { first, _ in first }
-        (payments, listed, differences) = (ids.count, own.payments.count - own.leftOut, all.count { _ in true })
+    /// - Parameters:
+    ///   - kept: a part of a statement with `count` payments. The list has none of the others.
+    ///   - ids: with their text references.
+    @inline(never)
+    init(_ own: OwnPayments, _ kept: Statement, of count: Int, ids: [TransactionID: PaymentID], isPartial: Bool) throws
+    {
+        let all = try Reconciliation(own, kept, isPartial: isPartial)
+        payments = count
+        listed = own.payments.count - own.leftOut
+        differences = all.count { _ in true } + (isPartial ? 0 : count - kept.payments.count)
         otherColumns = own.otherColumns
-        findings = all.prefix(1_000).map {
+        findings = all.prefix(Self.shown).map {
             Finding(
                 kind: $0.kind.rawValue, id: ids[$0.id]?.description ?? $0.idText, line: $0.line,
                 ownAmount: $0.ownAmount.map { "\($0)" }, bookedAmount: $0.bookedAmount.map { "\($0)" })

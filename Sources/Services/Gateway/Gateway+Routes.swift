@@ -54,9 +54,14 @@ extension Gateway {
         "GET /v1/messages/*/*": Route { try await $0.getMessage($1) },
 
         "GET /v1/events": Route(query: ["participant", "after", "last", "wait", "format"]) {
-            try await HTTPResponse(json: $0.events($1))
+            try await $0.events($1)
         },
-        "GET /v1/statements/*/*": Route(query: ["format"]) { try await $0.statement($1) },
+        "GET /v1/statements/*/*": Route(query: ["format"]) {
+            try await $0.statement($1, format: $1.choice("format", of: ["json", "csv", "camt.053"]))
+        },
+        // A generated client knows one type of response for each operation.
+        "GET /v1/statements/*/*/csv": Route { try await $0.statement($1, format: "csv") },
+        "GET /v1/statements/*/*/camt.053": Route { try await $0.statement($1, format: "camt.053") },
 
         "GET /v1/caller": Route { try await $0.caller($1) },
         "GET /v1/positions/*": Route { try await $0.position($1) },
@@ -71,7 +76,9 @@ extension Gateway {
         "POST /v1/statements/*/*/reconciliation": Route(query: ["partial"], bodyLimit: 8 << 20) {
             try await $0.reconcile($1)
         },
-        "POST /v1/batches": Route(query: ["participant", "preview", "confirm", "format", "wait"], bodyLimit: 8 << 20) {
+        "POST /v1/batches": Route(
+            query: ["participant", "preview", "confirm", "total", "format", "wait"], bodyLimit: 8 << 20
+        ) {
             try await $0.payBatch($1)
         },
 

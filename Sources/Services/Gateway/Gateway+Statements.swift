@@ -1,114 +1,178 @@
-import Dispatch
 import NIOCore
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanGatewayModel
 import SuanpanGatewayStore
 import SuanpanHTTP
-import SuanpanSettlement
-import SuanpanText
 import SuanpanWire
 
-/// A participant's payments in a closed window. Their sums equal the closed report, or after a loss those
-/// of several windows together.
+/// What moves a participant's funds in a closed window. The sums of its payments equal the closed report, or after a
+/// loss those of several windows together.
 struct CheckedStatement: Sendable {
-    /// A statement is built in memory, with about 2 KB for each payment.
-    static let mostPayments = 100_000
-
     let window: WindowID
-    /// Of the payments, always with a currency.
-    let sums: SettlementRow
-    /// In the order of their times.
-    let views: [PaymentView]
+    let currency: CurrencyCode
+    let sums: BookedLines.Sums
+    /// The report's rows of the participants that it sponsors. It sees none of their customers.
+    let sponsored: [SettlementRow]
 
-    var participant: ParticipantID { sums.participant }
+    var participant: ParticipantID { sums.payments.participant }
+}
+
+/// Reads a participant's payments, deposits and withdrawals of one window from the inbox, in the order of their times.
+/// It holds only one page of each shard.
+struct BookedLines: Sendable {
+    struct Sums: Equatable {
+        var payments: SettlementRow
+        /// Deposits are its credits, and withdrawals its debits.
+        var cash: SettlementRow
+        /// Of the first and the last line.
+        var times: ClosedRange<WallTime>?
+    }
+
+    private let inbox: Inbox
+    private let window: WindowID
+    private let expected: Sums?
+    /// The shards that may have more lines.
+    private var shards: [(id: ShardID, page: ArraySlice<FeedLine>, last: FeedLine?)]
+    /// Of the lines so far.
+    private(set) var sums: Sums
+
+    /// - Parameter expected: the sums of an earlier pass. The last call of `next` throws if they have changed since.
+    init(of participant: ParticipantID, in window: WindowID, from inbox: Inbox, expecting expected: Sums? = nil) {
+        self.inbox = inbox
+        self.window = window
+        self.expected = expected
+        shards = (1...inbox.topology.shardCount).map { (ShardID(UInt16($0)), [], nil) }
+        let empty = SettlementRow(participant: participant, currency: 0)
+        sums = Sums(payments: empty, cash: empty)
+    }
+
+    /// The next lines; `nil` after the last one.
+    mutating func next() async throws -> [FeedLine]? {
+        var lines: [FeedLine] = []
+        while lines.count < Gateway.eventsOfStep {
+            while let at = shards.firstIndex(where: \.page.isEmpty) {
+                try Task.checkCancellation()
+                let page = try await inbox.lines(
+                    of: sums.payments.participant, in: window, shard: shards[at].id, after: shards[at].last)
+                if page.isEmpty { shards.remove(at: at) } else { shards[at] = (shards[at].id, page[...], page.last) }
+            }
+            func time(_ at: Int) -> WallTime { shards[at].page.first?.decision.ledgerTime ?? .zero }
+            guard let at = shards.indices.min(by: { time($0) < time($1) }) else { break }
+            let line = shards[at].page.removeFirst()
+            if book(line) { lines.append(line) }
+        }
+        guard lines.isEmpty else { return lines }
+        guard expected ?? sums == sums else {
+            throw Problem(.unavailable, "the gateway's events have just changed: send the same request again")
+        }
+        return nil
+    }
+
+    /// Adds a line to the sums, and returns whether it moves the participant's funds.
+    private mutating func book(_ line: FeedLine) -> Bool {
+        let (record, participant) = (line.payment, sums.payments.participant)
+        guard line.decision.outcome == .accepted, record.amount > 0,
+            record.id.debtor == participant || record.creditor == participant
+        else { return false }
+        if record.kind?.isCash == true {
+            sums.cash.add(record.amount, isCredit: record.kind == .deposit)
+        } else {
+            sums.payments.add(record.amount, isCredit: record.creditor == participant)
+        }
+        let time = line.decision.ledgerTime
+        sums.times = min(sums.times?.lowerBound ?? time, time)...time
+        return true
+    }
+}
+
+extension SettlementRow {
+    fileprivate mutating func add(_ amount: UInt64, isCredit: Bool) {
+        if isCredit { credits += UInt128(amount) } else { debits += UInt128(amount) }
+        if isCredit { creditCount += 1 } else { debitCount += 1 }
+    }
 }
 
 extension Gateway {
-    private static let renderer = DispatchQueue(label: "statements")
-
     /// `GET /v1/statements/{participant}/{window}`
-    func statement(_ call: Call) async throws -> HTTPResponse {
-        let participant = try call.participant(call.parameters[0])
-        let (window, format) = (try call.window(), try call.choice("format", of: ["json", "csv", "camt.053"]))
-        return try await withStatement(of: participant, window: window) { statement in
-            if format == "camt.053" { return try await self.camt053(statement) }
-            return await Self.render { format == "csv" ? statement.csv : statement.json }
+    func statement(_ call: Call, format: String) async throws -> HTTPResponse {
+        let statement = try await statement(of: call.participant(call.parameters[0]), window: call.window())
+        let writer = StatementWriter(statement, format: try await self.format(format, of: statement), in: self)
+        var response = HTTPResponse("", type: writer.format.type)
+        if format == "csv" {
+            let name = "statement-\(statement.participant)-\(statement.window).csv"
+            response.headers.add(name: "Content-Disposition", value: "attachment; filename=\"\(name)\"")
         }
+        // A short statement is made before its response begins, so that an error still has its status.
+        while response.body.readableBytes < 1 << 20 {
+            guard let part = try await writer.next() else { return response }
+            response.body.writeImmutableBuffer(part)
+        }
+        guard call.request.head.version == .http1_1 else {
+            throw Problem(.malformed, "a long statement comes in chunks: use HTTP/1.1")
+        }
+        response.nextPart = { try await writer.next() }
+        return response
     }
 
-    /// Uses a thread of its own, because a long statement takes seconds.
-    static func render(_ body: @escaping @Sendable () -> HTTPResponse) async -> HTTPResponse {
-        await withCheckedContinuation { caller in renderer.async { caller.resume(returning: body()) } }
-    }
-
-    /// Builds and checks a statement. The caller has checked that its caller may act for the participant.
-    func withStatement<Reply>(
-        of participant: ParticipantID, window: WindowID, _ body: (CheckedStatement) async throws -> Reply
-    ) async throws -> Reply {
-        var sums = try await closedSums(of: participant, window: window)
-        let count = Int(clamping: sums.debitCount + sums.creditCount)
-        guard count <= CheckedStatement.mostPayments else {
-            throw Problem(
-                .invalid, parameter: "window",
-                "it has \(count) payments, and a statement here at most \(CheckedStatement.mostPayments): "
-                    + "read your events, or use 'suanpan window statement'")
+    /// Checks the inbox against the closed report. The caller has checked that its caller may act for the participant.
+    func statement(of participant: ParticipantID, window: WindowID) async throws -> CheckedStatement {
+        let (rows, isKept) = try await report(of: participant, window: window)
+        var report = rows[0]
+        if report.currency == 0 {
+            report.currency = try await client(of: participant).position(of: participant).currency
         }
-        defer { paymentsInStatements.subtract(count, ordering: .relaxed) }
-        guard paymentsInStatements.add(count, ordering: .relaxed).newValue <= CheckedStatement.mostPayments * 3 / 2
-        else {
-            throw Problem(.unavailable, "the gateway is busy with other statements: send the same request again")
+        guard let currency = CurrencyCode(number: report.currency) else {
+            throw Problem(.notFound, "the cluster does not know participant \(participant)")
         }
-        var views: [PaymentView] = []
-        let booked = try await lines(thatGive: sums, in: window)
-        var lines = booked.lines[...]
-        (sums.debits, sums.debitCount) = (booked.sums.debits, booked.sums.debitCount)
-        (sums.credits, sums.creditCount) = (booked.sums.credits, booked.sums.creditCount)
-        while !lines.isEmpty {
-            views += try await self.views(of: Array(lines.prefix(500)))
-            lines = lines.dropFirst(500)
-            try Task.checkCancellation()
+        // No report has the deposits. So equal sums do not show that the inbox has the whole window.
+        if !isKept { try await awaitInbox(of: participant) }
+        // The lines have neither.
+        report.currency = 0
+        report.due = 0
+        var sums = try await sums(of: participant, in: window)
+        if isKept, sums.payments != report {
+            try await awaitInbox(of: participant)
+            sums = try await self.sums(of: participant, in: window)
         }
-        return try await body(CheckedStatement(window: window, sums: sums, views: views))
-    }
-
-    private func closedSums(of participant: ParticipantID, window: WindowID) async throws -> SettlementRow {
-        guard let client = members[participant]?.client else {
-            throw Problem(.forbidden, "this gateway does not serve participant \(participant)")
-        }
-        var sums: SettlementRow
-        if let kept = try await inbox.report(of: participant, in: window) {
-            sums = kept
-        } else {
-            let report = try await client.report(of: client.topology.slots.home(of: participant), window: window)
-            switch report.result {
-            case .found: sums = report.row(of: participant)
-            case .notClosed: throw Problem(.windowNotClosed, "window \(window) has a statement after its cut-off")
-            case .forgotten: throw Problem(.expired, "the report of window \(window) is no longer kept")
+        if sums.payments != report, try await !isCorrected(report.net - sums.payments.net, of: participant, in: window)
+        {
+            if try await inbox.coverage(of: [participant]).hasGaps {
+                throw Problem(.expired, "this gateway no longer has all payments of window \(window)")
             }
+            log.write(.statementDiffers, ["participant": "\(participant)", "window": "\(window)"])
+            throw Problem(.unavailable, "the gateway's events differ from the closed report: call its operator")
         }
-        if sums.currency == 0 { sums.currency = try await client.position(of: participant).currency }
-        if sums.currency == 0 { throw Problem(.notFound, "the cluster does not know participant \(participant)") }
-        return sums
+        return CheckedStatement(window: window, currency: currency, sums: sums, sponsored: Array(rows.dropFirst()))
     }
 
-    /// The participant's debits and credits in a window, as far as the inbox has them.
-    private func booked(_ participant: ParticipantID, in window: WindowID) async throws -> (
-        lines: [FeedLine], collector: StatementCollector
+    func lines(of statement: CheckedStatement) -> BookedLines {
+        BookedLines(of: statement.participant, in: statement.window, from: inbox, expecting: statement.sums)
+    }
+
+    private func client(of participant: ParticipantID) throws -> SuanpanClient {
+        if let client = members[participant]?.client { return client }
+        throw Problem(.forbidden, "this gateway does not serve participant \(participant)")
+    }
+
+    /// The rows of a closed report that concern the participant, and whether they come from the inbox.
+    private func report(of participant: ParticipantID, window: WindowID) async throws -> (
+        rows: [SettlementRow], isKept: Bool
     ) {
-        var (collector, lines) = (StatementCollector(participant: participant, window: window), [FeedLine]())
-        var page: [FeedLine] = []
-        repeat {
-            page = try await inbox.lines(of: participant, in: window, after: page.last)
-            let booked = page.filter {
-                let type = Event(PaymentView($0.payment, $0.decision, message: nil), for: participant)?.type
-                return type == .debit || type == .credit
-            }
-            collector.receive(booked)
-            lines += booked
-        } while !page.isEmpty
-        // The sort is stable, so the payments of one log entry keep their order.
-        return (lines.sorted { $0.decision.ledgerTime < $1.decision.ledgerTime }, collector)
+        if let kept = try await inbox.report(of: participant, in: window), !kept.isEmpty { return (kept, true) }
+        let client = try client(of: participant)
+        let report = try await client.report(of: client.topology.slots.home(of: participant), window: window)
+        switch report.result {
+        case .found: return (report.rows(of: participant), false)
+        case .notClosed: throw Problem(.windowNotClosed, "window \(window) has a statement after its cut-off")
+        case .forgotten: throw Problem(.expired, "the report of window \(window) is no longer kept")
+        }
+    }
+
+    private func sums(of participant: ParticipantID, in window: WindowID) async throws -> BookedLines.Sums {
+        var lines = BookedLines(of: participant, in: window, from: inbox)
+        while try await lines.next() != nil {}
+        return lines.sums
     }
 
     /// After a loss, one report may have a lost credit, and another one its correction. Returns whether the windows
@@ -126,39 +190,13 @@ extension Gateway {
                 if addsUp() { return true }
                 let other = WindowID(UInt32(other))
                 do {
-                    let report = try await closedSums(of: participant, window: other)
-                    let paid = try await booked(participant, in: other).collector.sums
+                    let report = try await report(of: participant, window: other).rows[0]
+                    let paid = try await sums(of: participant, in: other).payments
                     sides[side].append(sides[side].last! + report.net - paid.net)
                 } catch let problem as Problem where problem.code == .expired {}
             }
         }
         return addsUp()
-    }
-
-    /// Waits some seconds for the inbox.
-    private func lines(thatGive sums: SettlementRow, in window: WindowID) async throws -> (
-        lines: [FeedLine], sums: SettlementRow
-    ) {
-        let (participant, start) = (sums.participant, ContinuousClock.now)
-        while .now < start + .seconds(5) {
-            let feed = feeds.withLock { $0.first { $0.participants.contains(participant) } }
-            // The feed may come from a follower, which is less than 400 ms behind the leader that has reported.
-            let hasAll = feed?.currentAt ?? start > start + .milliseconds(500)
-            let (lines, collector) = try await booked(participant, in: window)
-            if collector.isComplete(sums) { return (lines, sums) }
-            if hasAll, try await isCorrected(sums.net - collector.sums.net, of: participant, in: window) {
-                return (lines, collector.sums)
-            }
-            if hasAll, try await inbox.coverage(of: [participant]).hasGaps {
-                throw Problem(.expired, "this gateway no longer has all payments of window \(window)")
-            }
-            if hasAll {
-                log.write(.statementDiffers, ["participant": "\(participant)", "window": "\(window)"])
-                throw Problem(.unavailable, "the gateway's events differ from the closed report: call its operator")
-            }
-            try await Task.sleep(for: .milliseconds(200))
-        }
-        throw Problem(.unavailable, "the gateway still lacks payments of this window: send the same request again")
     }
 }
 
@@ -171,52 +209,10 @@ extension Call {
 }
 
 extension ReportReply {
-    /// A participant without payments has no row, and so no currency.
-    func row(of participant: ParticipantID) -> SettlementRow {
-        rows.first { $0.participant == participant } ?? SettlementRow(participant: participant, currency: 0)
-    }
-}
-
-extension CheckedStatement {
-    fileprivate var json: HTTPResponse {
-        struct Body: Encodable {
-            let participant: ParticipantID
-            let window: WindowID
-            let currency, debits, credits: String
-            let debitCount, creditCount: UInt64
-            let entries: [Event]
-        }
-        return HTTPResponse(
-            json: Body(
-                participant: participant, window: window, currency: Money.letters(sums.currency),
-                debits: "\(sums.debits)", credits: "\(sums.credits)", debitCount: sums.debitCount,
-                creditCount: sums.creditCount, entries: views.compactMap { Event($0, for: participant) }))
-    }
-
-    /// `suanpan window reconcile` reads these columns.
-    fileprivate var csv: HTTPResponse {
-        var writer = CSVWriter(
-            [
-                "id", "type", "amountMinorUnits", "currency", "counterparty", "reference", "time", "window", "account",
-                "name", "counterpartyAccount", "counterpartyName", "text", "original",
-            ], forSpreadsheet: true)
-        for view in views {
-            let (record, message, time) = (view.record, view.message, view.decision?.ledgerTime ?? .zero)
-            let isDebit = record.id.debtor == participant
-            let (own, other) = isDebit ? (message?.debtor, message?.creditor) : (message?.creditor, message?.debtor)
-            let original = message?.original ?? record.refund.map { PaymentID($0.original) }
-            let texts = [own?.account, own?.name, other?.account, other?.name, message?.text, original?.description]
-            writer.append(
-                [
-                    "\(view.id)", isDebit ? "debit" : "credit", "\(record.amount)", Money.letters(record.currency),
-                    "\(isDebit ? record.creditor : record.id.debtor)", view.id.reference,
-                    "\(time.date)T\(time.timeOfDay)Z", "\(window)",
-                ] + texts.map { $0 ?? "" })
-        }
-        var response = HTTPResponse("", type: "text/csv; charset=utf-8")
-        response.body = ByteBuffer(bytes: writer.bytes)
-        response.headers.add(
-            name: "Content-Disposition", value: "attachment; filename=\"statement-\(participant)-\(window).csv\"")
-        return response
+    /// The participant's own row, and then those of the participants that it sponsors. A participant without payments
+    /// has no row in the report, and so no currency.
+    func rows(of participant: ParticipantID) -> [SettlementRow] {
+        let own = rows.first { $0.participant == participant } ?? SettlementRow(participant: participant, currency: 0)
+        return [own] + rows.filter { $0.participant.sponsor == participant }
     }
 }

@@ -17,7 +17,8 @@ extension Gateway {
         let (end, days, members) = (ContinuousClock.now + wait, messageDays, members)
         // Without a message there is no record. So these results stay for days of which the store takes none.
         var results: [Result<PaymentView, Problem>] = submissions.map {
-            $0.record.id.day < days.lowerBound ? .failure(.dayExpired) : .success(PaymentView($0, .dayNotOpen))
+            ($0.record.id.day < days.lowerBound ? .dayExpired : $0.objection).map { .failure($0) }
+                ?? .success(PaymentView($0, .dayNotOpen))
         }
         var sent: [Int] = []
         for (position, submission) in submissions.enumerated() where days.contains(submission.record.id.day) {
@@ -33,7 +34,8 @@ extension Gateway {
                 guard let client = members[sender]?.client else {
                     throw Problem(.forbidden, "this gateway does not serve participant \(sender)")
                 }
-                try await messages.put(part.map { (MessageKey(id: $0.record.id, digest: $0.digest), $0.bytes) })
+                let allowed = part.filter { $0.objection == nil }
+                try await messages.put(allowed.map { (MessageKey(id: $0.record.id, digest: $0.digest), $0.bytes) })
                 for (position, result) in zip(positions, await send(part, with: client, until: end)) {
                     results[position] = result
                 }
@@ -56,67 +58,69 @@ extension Gateway {
     ) async -> [Result<PaymentView, Problem>] {
         var results = submissions.map { Result<PaymentView, Problem>.success(PaymentView($0, nil)) }
         let time = max(ContinuousClock.now.duration(to: end), Self.shortestWait)
-        guard let completions = try? await client.submit(submissions.map(\.record), within: time) else {
-            return results
-        }
-        var open: [Int] = []
-        for (position, completion) in completions.enumerated() {
+        let allowed = submissions.indices.filter { submissions[$0].objection == nil }
+        // The record that has each of these ids must be looked up.
+        var doubtful = submissions.indices.filter { submissions[$0].objection != nil }
+        let completions = try? await client.submit(allowed.map { submissions[$0].record }, within: time)
+        for (position, completion) in zip(allowed, completions ?? []) {
             switch completion.result {
-            case .decided(let decision):
-                results[position] = .success(PaymentView(submissions[position], decision))
-                // Only the bank's approval has the number of an agreement.
-                if decision.outcome == .reserved || submissions[position].record.kind == .sign { open.append(position) }
-            case .conflict: open.append(position)
+            case .decided(let decision): results[position] = .success(PaymentView(submissions[position], decision))
+            case .conflict: doubtful.append(position)
             case .refused(let code): results[position] = .failure(Problem(ClientError.refused(Refusal(code))))
             case .expired: results[position] = .failure(.dayExpired)
             case .unknown: break
             }
         }
-        if open.isEmpty { return results }
-        return await withTaskGroup { group in
-            for position in open {
-                let (submission, first) = (submissions[position], completions[position].result)
-                group.addTask { (position, await self.conclude(submission, after: first, with: client, until: end)) }
-            }
-            for await (position, result) in group { results[position] = result }
-            return results
+        let earlier = await doubtful.concurrentResults { try await self.earlierTry(of: submissions[$0], with: client) }
+        for (position, line) in zip(doubtful, earlier) {
+            results[position] = line.mapError(Problem.init)
+                .map { PaymentView($0.payment, $0.decision, message: submissions[position].message) }
         }
+        await awaitAuthorisers(of: &results, with: client, until: end)
+        for position in results.indices {
+            guard case .success(var view) = results[position] else { continue }
+            // Only the bank's approval has the number of an agreement.
+            if view.record.kind == .sign, view.status == .accepted {
+                let approval = try? await client.payment(view.record.id)?.instruction
+                view = PaymentView(
+                    approval ?? view.record, approval == nil ? nil : view.decision, message: view.message)
+            }
+            results[position] = .success(await described(view, for: view.record.id.instructing))
+        }
+        return results
     }
 
-    /// Finds out what a conflict is about, and waits for the authoriser.
-    private func conclude(
-        _ submission: Submission, after first: RecordResult, with client: SuanpanClient,
-        until end: ContinuousClock.Instant
-    ) async -> Result<PaymentView, Problem> {
-        var (record, decision): (Instruction, Decision?) = (submission.record, nil)
-        if case .decided(let reply) = first {
-            decision = reply
-        } else {
-            do {
-                let earlier = try await earlierTry(of: submission, with: client)
-                (record, decision) = (earlier.payment, earlier.decision)
-            } catch {
-                return .failure(Problem(error))
+    /// Queries all reserved payments together, with pauses that grow with the time waited.
+    private func awaitAuthorisers(
+        of results: inout [Result<PaymentView, Problem>], with client: SuanpanClient, until end: ContinuousClock.Instant
+    ) async {
+        var open = results.enumerated().compactMap { position, result in
+            if case .success(let view) = result, view.outcome == .reserved {
+                (position: position, view: view)
+            } else {
+                nil
             }
         }
-        if decision?.outcome == .reserved, .now < end {
-            let time = ContinuousClock.now.duration(to: end)
-            decision = (try? await client.finalOutcome(of: record.id, within: time)) ?? decision
-        }
-        if record.kind == .sign, decision?.outcome == .accepted {
-            guard let approval = try? await client.payment(record.id)?.instruction else {
-                return .success(PaymentView(submission, nil))
+        let start = ContinuousClock.now
+        while !open.isEmpty, .now < end {
+            let pause = min(max(start.duration(to: .now) / 2, .milliseconds(5)), .milliseconds(250))
+            guard (try? await Task.sleep(until: min(.now + pause, end))) != nil else { return }
+            let time = max(ContinuousClock.now.duration(to: end), Self.shortestWait)
+            guard let decisions = try? await client.query(open.map(\.view.record.id), within: time) else { continue }
+            for (index, decision) in decisions.enumerated() where decision.status == .decided && decision.isFinal {
+                open[index].view.decision = decision
+                results[open[index].position] = .success(open[index].view)
             }
-            record = approval
+            open.removeAll(where: \.view.isFinal)
         }
-        return .success(PaymentView(record, decision, message: submission.message))
     }
 
     /// The record that has the id, if it is a try of the same request, or the cancellation of the id.
     ///
-    /// - Throws: `idConflict` or `referenceCollision` if it is another payment.
+    /// - Throws: `idConflict` or `referenceCollision` if it is another payment; the objection if there is none.
     private func earlierTry(of submission: Submission, with client: SuanpanClient) async throws -> FeedLine {
         guard let status = try await client.payment(submission.record.id), let record = status.instruction else {
+            if let objection = submission.objection { throw objection }
             throw ClientError.outcomeUnknown(.noReply("a record with this id cannot be read"))
         }
         if record.kind == .queryOrVoid { return FeedLine(status.decision, submission.record) }

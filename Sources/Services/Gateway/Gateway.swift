@@ -5,6 +5,7 @@ import SuanpanDigests
 import SuanpanFX
 import SuanpanGatewayModel
 import SuanpanGatewayStore
+import SuanpanHTTP
 import SuanpanISO20022
 import SuanpanSQL
 import Synchronization
@@ -52,8 +53,11 @@ package final class Gateway: Sendable {
     let inbox: Inbox
     let log: Logger
     let feeds = Mutex<[MemberFeed]>([])
-    /// Bounds the memory of the statements that are being built.
-    let paymentsInStatements = Atomic(0)
+    /// The members whose stand-in the ledger has confirmed.
+    let protected = Mutex<Set<ParticipantID>>([])
+    let eventPages = Turns()
+    /// Those of the ISO 20022 messages that are in progress. A short message can have a thousand.
+    let transactions = Mutex(Quota("transactions", (each: 4_096, all: 32_768)))
     /// The participants of the callers whose batches are running.
     let uploading = Mutex<Set<ParticipantID>>([])
     /// `nil` = ISO 20022 messages are not validated.
@@ -153,6 +157,8 @@ extension Problem {
     init(_ error: any Error) {
         switch error {
         case let problem as Problem: self = problem
+        case let error as HTTPError:
+            self.init(Code.allCases.first { $0.row.status == error.status.code } ?? .malformed, error.description)
         case ClientError.outcomeUnknown(.expired): self = .dayExpired
         case ClientError.refused(let refusal) where refusal.code == .chooseAnotherSequence: self = .collision
         case let error as ShareExceeded:

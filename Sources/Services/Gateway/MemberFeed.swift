@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanGatewayStore
+import SuanpanSQL
 import Synchronization
 
 /// Follows the cluster for the members of one certificate.
@@ -45,6 +46,17 @@ final class MemberFeed: Sendable {
     /// The inbox has all that was decided before this time.
     var currentAt: ContinuousClock.Instant { state.withLock { $0.currentAt } }
 
+    /// Waits until the inbox has all that was decided before this call. Returns whether that came in time.
+    func awaitInbox(for time: Duration) async throws -> Bool {
+        let start = ContinuousClock.now
+        // The feed may come from a follower, which is less than 400 ms behind its leader.
+        while currentAt <= start + .milliseconds(500) {
+            guard .now < start + time else { return false }
+            try await Task.sleep(for: .milliseconds(50))
+        }
+        return true
+    }
+
     func run() async {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.repeating("authorisations", every: .seconds(1), self.watchRequests) }
@@ -88,9 +100,15 @@ final class MemberFeed: Sendable {
         let requests = lines.filter {
             $0.decision.outcome == .reserved && participants.contains($0.payment.authoriser ?? .none)
         }
-        if requests.isEmpty { return }
-        // The timeouts of store and client end this task.
-        Task { _ = try? await client.submit(gateway.responses(to: requests)) }
+        // The messages of one sender must not make the requests of another time out.
+        for (sender, own) in Dictionary(grouping: requests, by: \.payment.id.instructing) {
+            Tenant.$current.withValue(UInt64(sender.rawValue)) {
+                for part in own.parts(of: 100) {
+                    // The timeouts of store and client end this task.
+                    Task { _ = try? await client.submit(gateway.responses(to: Array(part))) }
+                }
+            }
+        }
     }
 
     // MARK: - The inbox
@@ -130,10 +148,12 @@ final class MemberFeed: Sendable {
             }
             // These requests came before the other subscription began. A backlog has only those that are still open.
             if ordinals.lowerBound < watchedFrom ?? ordinals.upperBound { respond(to: batch.events) }
+            let gapsThrough =
+                batch.mayHaveGaps ? try await client.openDays(of: batch.shard)?.upperBound ?? gateway.today : nil
             try await gateway.inbox.add(
                 Inbox.Batch(
                     for: members, shard: batch.shard, ordinals: ordinals, lines: batch.events,
-                    mayHaveGaps: batch.mayHaveGaps, epoch: epoch), generation: start.generation)
+                    gapsThrough: gapsThrough, epoch: epoch), generation: start.generation)
             if isFront { continue }
             let reached = try await gateway.inbox.coverage(of: members).oldest
             if zip(reached, state.withLock { $0.front }).allSatisfy(>=) { return }
@@ -159,15 +179,21 @@ final class MemberFeed: Sendable {
         }
     }
 
-    /// Copies closed reports to the inbox, so that statements can be checked as long as their events stay.
+    /// Copies closed reports to the inbox, so that statements can be checked as long as their events stay. A kept
+    /// report also says that the inbox has followed the cluster past its window.
     private func keepReports() async throws {
+        var missing: [(shard: ShardID, members: [ParticipantID], windows: Range<UInt32>)] = []
         for (shard, members) in Dictionary(grouping: participants, by: client.topology.slots.home) {
             let closed = try await client.report(of: shard, window: .zero).closed.rawValue
             let kept = try await gateway.inbox.lastReport(of: members).rawValue
-            for window in (min(kept, closed)..<closed).suffix(Limits.keptReports).map({ WindowID($0 + 1) }) {
+            if kept < closed { missing.append((shard, members, kept..<closed)) }
+        }
+        guard !missing.isEmpty, try await awaitInbox(for: .seconds(600)) else { return }
+        for (shard, members, windows) in missing {
+            for window in windows.suffix(Limits.keptReports).map({ WindowID($0 + 1) }) {
                 let report = try await client.report(of: shard, window: window)
                 if report.result != .found { continue }
-                let rows = members.map(report.row)
+                let rows = members.map(report.rows(of:))
                 guard try await gateway.inbox.keep(rows, of: window, in: report.epoch, on: gateway.today) else { break }
             }
         }

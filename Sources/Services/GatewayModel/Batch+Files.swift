@@ -30,13 +30,16 @@ extension Batch {
     /// The date is a plain number, since a spreadsheet saves other dates in its own form.
     private func fields(_ row: Row, attempt: Int) -> [String] {
         let (record, message) = (row.submission.record, row.submission.message)
-        func text(_ text: String?) -> String { text.map { Self.isFragile($0) ? "'" + $0 : $0 } ?? "" }
+        let text = Self.protected
         return [
             row.id.day.compactText, text(row.reference), "\(record.creditor)", text(message.creditor?.account),
             text(message.creditor?.name), record.money.decimal, text(message.text), text(message.debtor?.account),
             text(message.debtor?.name), "\(attempt)",
         ]
     }
+
+    /// A field of a CSV file, with an apostrophe in front if a spreadsheet would change it.
+    package static func protected(_ text: String?) -> String { text.map { isFragile($0) ? "'" + $0 : $0 } ?? "" }
 
     /// Takes away the apostrophe that keeps a spreadsheet from changing a text.
     static func unprotected(_ text: String) -> Substring {
@@ -45,7 +48,7 @@ extension Batch {
 
     /// Whether a spreadsheet may take the text for a number or a date, as it does with `0042`, `1-2` and `DEC-26`.
     private static func isFragile(_ text: String) -> Bool {
-        let bare = text.drop { $0 == "'" }
+        let bare = text.drop { "' .,($".contains($0) }
         // It keeps a number of up to 11 digits. That has no need of an apostrophe, but may have one.
         if text.count <= 11, let number = UInt64(text), String(number) == text { return false }
         guard bare.contains(where: \.isNumber) else { return false }

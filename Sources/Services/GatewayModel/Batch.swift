@@ -29,6 +29,8 @@ package struct Batch: Sendable {
     package private(set) var rows: [Row] = []
     /// They quote no field.
     package private(set) var mistakes: [FileError] = []
+    /// The last column, if the file lacks its last line end. The last row may have been cut within this field.
+    private var cutColumn: String?
     package let debtor: ParticipantID
     package let currency: CurrencyCode
     let key: AccountKey
@@ -60,6 +62,7 @@ package struct Batch: Sendable {
         mistakes += Self.required.filter { !names.contains($0) }
             .map { FileError(line: 1, field: $0, reason: "the first line must name this column") }
         guard mistakes.isEmpty else { return }
+        if lines.mayBeCut { cutColumn = names.last }
         var firstLines: [String: Int] = [:]
         for count in 1... {
             guard lines.advance() else { return }
@@ -73,6 +76,30 @@ package struct Batch: Sendable {
             var cells = Cells(fields: Dictionary(uniqueKeysWithValues: zip(names, lines.tableFields)))
             if let row = try row(&cells, header, &firstLines, creditor) { rows.append(row) }
             mistakes += cells.mistakes
+        }
+    }
+
+    /// Whether the file is paid only with a stated total.
+    package var needsTotal: Bool { cutColumn != nil }
+
+    /// Throws unless the file is known to be whole.
+    ///
+    /// - Parameter total: the sum of all rows, as the sender's own books have it: `10075.50`.
+    package func requireWhole(total: String?) throws {
+        let doubt = "nothing was sent: the file has no last line end, so it may be cut"
+        // No total shows that an account or a reference has lost its end.
+        if let cutColumn, !(["amountDecimal", "name", "text", "debtorName"] + Self.outcomeColumns).contains(cutColumn) {
+            throw Problem(.invalid, "\(doubt) within the column \(cutColumn). Check the last row, and end its line")
+        }
+        guard let total else {
+            if needsTotal { throw Problem(.invalid, parameter: "total", "\(doubt). State the sum of its amounts") }
+            return
+        }
+        let sum = rows.reduce(0) { $0 + UInt128($1.submission.record.amount) }
+        guard DecimalAmount.units(total, places: currency.places) == sum else {
+            let found = DecimalAmount.text(sum, places: currency.places)
+            throw Problem(
+                .invalid, parameter: "total", "nothing was sent: the rows add up to \(found). Is the file cut?")
         }
     }
 

@@ -10,51 +10,53 @@ package protocol RequestBody {
 extension RequestBody {
     /// - Throws: `malformed` if the bytes are no JSON object; `invalid` with each field that is wrong or unknown.
     package init(json: some Collection<UInt8>) throws(Problem) {
-        guard let parsed = try? JSON.decode(Parsed<Self>.self, from: json) else {
-            // The decoder's own text quotes the body.
-            throw Problem(.malformed, "the body is no JSON object in UTF-8")
-        }
-        if let first = parsed.errors.first {
-            let more = parsed.errors.count > 1 ? "; and \(parsed.errors.count - 1) more" : ""
-            let detail = "\(first.pointer ?? ""): \(first.detail)\(more)"
-            throw Problem(.invalid, detail, errors: Array(parsed.errors.prefix(20)))
-        }
-        self = parsed.body
+        let value: JSONValue
+        do { value = try JSONValue(Array(json)) } catch { throw Problem(.malformed, "the body is no JSON: \(error)") }
+        guard var fields = Fields(value, path: "#") else { throw Problem(.malformed, "the body is no JSON object") }
+        self.init(&fields)
+        let errors = fields.finish()
+        guard let first = errors.first else { return }
+        let more = errors.count > 1 ? "; and \(errors.count - 1) more" : ""
+        throw Problem(.invalid, "\(first.pointer ?? ""): \(first.detail)\(more)", errors: Array(errors.prefix(20)))
     }
 }
 
-private struct Parsed<Body: RequestBody>: Decodable {
-    let body: Body
-    let errors: [Problem.Field]
+/// What a field of a request can be.
+package protocol FieldValue {
+    init?(json: JSONValue)
+}
 
-    init(from decoder: any Decoder) throws {
-        var fields = Fields(container: try decoder.container(keyedBy: Fields.Key.self), path: "#")
-        body = Body(&fields)
-        errors = fields.finish()
+extension String: FieldValue {
+    package init?(json: JSONValue) { if case .text(let text) = json { self = text } else { return nil } }
+}
+
+extension Bool: FieldValue {
+    package init?(json: JSONValue) { if case .flag(let flag) = json { self = flag } else { return nil } }
+}
+
+extension UInt32: FieldValue {
+    package init?(json: JSONValue) {
+        if case .number(let number) = json { self.init(exactly: number) } else { return nil }
     }
 }
 
 /// Reads the fields of one JSON object, and collects what is wrong with them. `Decodable` alone would stop at the first
 /// mistake, and ignore unknown fields.
 package struct Fields {
-    fileprivate struct Key: CodingKey {
-        let stringValue: String
-        var intValue: Int? { nil }
-        init(stringValue: String) { self.stringValue = stringValue }
-        init?(intValue: Int) { nil }
-    }
-
-    private let container: KeyedDecodingContainer<Key>
+    private let values: [String: JSONValue]
     private let path: String
     private var known: [String] = []
     private var errors: [Problem.Field] = []
 
-    fileprivate init(container: KeyedDecodingContainer<Key>, path: String) {
-        self.container = container
+    /// `nil` if the value is no object.
+    fileprivate init?(_ value: JSONValue?, path: String) {
+        guard case .object(let values) = value else { return nil }
+        self.values = values
         self.path = path
     }
 
-    package func has(_ name: String) -> Bool { container.contains(Key(stringValue: name)) }
+    /// A field that is `null` counts as absent, because generated clients write their empty fields so.
+    package func has(_ name: String) -> Bool { if case .null = values[name] ?? .null { false } else { true } }
 
     package mutating func refuse(_ name: String, _ detail: String) {
         let escaped = name.prefix(64).map { $0 == "~" ? "~0" : $0 == "/" ? "~1" : String($0) }.joined()
@@ -68,12 +70,12 @@ package struct Fields {
     /// `nil` if the field is missing or wrong.
     ///
     /// - Parameter form: what the field must be.
-    package mutating func value<Raw: Decodable, Value>(
+    package mutating func value<Raw: FieldValue, Value>(
         _ name: String, _ form: @autoclosure () -> String, _ read: (Raw) -> Value?
     ) -> Value? {
         known.append(name)
         guard has(name) else { return nil }
-        let value = (try? container.decode(Raw.self, forKey: Key(stringValue: name))).flatMap(read)
+        let value = values[name].flatMap(Raw.init(json:)).flatMap(read)
         if value == nil { refuse(name, "give \(form())") }
         return value
     }
@@ -81,19 +83,19 @@ package struct Fields {
     package mutating func object<Body: RequestBody>(_ name: String) -> Body? {
         known.append(name)
         guard has(name) else { return nil }
-        guard let nested = try? container.nestedContainer(keyedBy: Key.self, forKey: Key(stringValue: name)) else {
+        guard var fields = Fields(values[name], path: "\(path)/\(name)") else {
             refuse(name, "give an object")
             return nil
         }
-        var fields = Fields(container: nested, path: "\(path)/\(name)")
         let body = Body(&fields)
         errors += fields.finish()
         return body
     }
 
     fileprivate mutating func finish() -> [Problem.Field] {
-        for name in container.allKeys.map(\.stringValue).filter({ !known.contains($0) }).sorted() {
-            let meant = Spelling(String(name.prefix(64))).closest(of: known) { $0 }
+        for name in values.keys.filter({ !known.contains($0) }).sorted() {
+            // Only the first mistakes are shown, and a search for each of a thousand would take long.
+            let meant = errors.count > 20 ? nil : Spelling(String(name.prefix(64))).closest(of: known) { $0 }
             refuse(name, "there is no such field" + (meant.map { ": did you mean '\($0)'?" } ?? ""))
         }
         return errors
@@ -104,6 +106,8 @@ extension Fields {
     package mutating func text(_ name: String, _ form: TextForm) -> String? {
         value(name, form.description) { (text: String) in form.allows(text) ? text : nil }
     }
+
+    package mutating func flag(_ name: String) -> Bool? { value(name, "true or false") { (flag: Bool) in flag } }
 
     /// An amount is a string, because JSON does not tell the number 52.00 from 52.
     package mutating func amount(_ name: String, from least: UInt64 = 1) -> UInt64? {

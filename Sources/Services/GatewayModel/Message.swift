@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanCodes
 import SuanpanDigests
+import SuanpanISO20022
 import SuanpanText
 
 /// What a text of a message may be.
@@ -26,20 +27,14 @@ package enum TextForm: Sendable, CustomStringConvertible {
         if self == .account {
             return text.utf8.allSatisfy { (0x20...0x7E).contains($0) } && text.contains { $0.isLetter || $0.isNumber }
         }
-        return !text.unicodeScalars.contains { scalar in
-            switch scalar.value {
-            // Controls; line separators and bidirectional overrides, which disguise a text; what XML cannot hold.
-            case 0..<0x20, 0x7F...0x9F, 0x2028...0x202E, 0x2066...0x2069, 0xFFFE...0xFFFF: true
-            default: false
-            }
-        }
+        return text.unicodeScalars.allSatisfy(\.isPlainText)
     }
 }
 
 extension String {
     /// Whether it could be, or contain, a card number. A token has a letter, and fewer than 13 digits in a row.
     package var isCardNumber: Bool {
-        let runs = filter { $0 != " " && $0 != "-" }.split { !$0.isNumber }
+        let runs = filter { $0.isLetter || $0.isNumber || $0 == "_" }.split { !$0.isNumber }
         return !contains(where: \.isLetter) || runs.contains { $0.count >= 13 }
     }
 }

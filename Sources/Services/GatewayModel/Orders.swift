@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanDigests
+import SuanpanISO20022
 
 /// The body of `PUT /v1/payments/{id}`.
 package struct PaymentOrder: Sendable {
@@ -97,7 +98,7 @@ extension PaymentOrder: RequestBody {
         text = fields.text("text", .remittance)
         resumes = fields.id("resumes")
         authorisationTimeout =
-            fields.value("authorisationTimeout", "whole seconds, 1 to 600") { (seconds: Int) in
+            fields.value("authorisationTimeout", "whole seconds, 1 to 600") { (seconds: UInt32) in
                 (1...600).contains(seconds) ? Duration.seconds(seconds) : nil
             } ?? .zero
     }
@@ -140,21 +141,48 @@ package struct RefundOrder: Sendable {
     package var amount: UInt64
     package var currency: CurrencyCode
     package var text: String?
+    /// The sender confirms the original from its own books, in case that nobody else keeps it.
+    package var isConfirmed = false
+    /// The accounts from which and to which the money goes back. Only an unverified refund needs them.
+    package var debtor, creditor: Party?
 
-    /// - Parameter known: the original's record; `nil` = nobody keeps it any more. Then the refund has no tokens.
+    /// - Parameter known: the original's record; `nil` = nobody keeps it any more. Then the refund is unverified.
     package func submission(_ id: PaymentID, of known: Instruction?, key: AccountKey) throws -> Submission {
-        if let known, known.currency != currency.number {
-            throw Problem(pointer: "#/currency", "the original has another currency")
+        let payer = original.transaction.debtor
+        guard creditor?.participant ?? payer == payer else {
+            throw Problem(pointer: "#/creditor/participant", "the refund goes to \(payer), the debtor of the original")
         }
-        if let known, known.amount != originalAmount {
-            throw Problem(pointer: "#/originalAmount", "the original has paid \(known.amount) minor units")
-        }
-        let stated = Instruction(
+        var stated = Instruction(
             id: original.transaction, kind: .payout, amount: originalAmount, currency: currency.number,
             creditor: id.transaction.debtor)
-        var message = Message(id: id, amount: amount, currency: currency, text: text)
+        stated.debtorAccount = known?.debtorAccount ?? 0
+        stated.creditorAccount = known?.creditorAccount ?? 0
+        var record = Instruction.refund(amount, of: stated, id: id.transaction)
+        record.isUnverifiedRefund = known == nil
+        var message = Message(
+            id: id, amount: amount, currency: currency, debtor: try id.customer(debtor), creditor: creditor, text: text)
         message.original = original
-        return try Submission(.refund(amount, of: known ?? stated, id: id.transaction), message, key: key)
+        var submission = try Submission(record, message, key: key)
+        submission.objection = objection(to: submission.record, of: known)
+        return submission
+    }
+
+    private func objection(to refund: Instruction, of known: Instruction?) -> Problem? {
+        guard let known else {
+            let advice = "nobody here keeps the day of the original: find it in your own books, and set this to true"
+            return isConfirmed ? nil : Problem(.originalUnverified, pointer: "#/confirmUnverified", advice)
+        }
+        if known.kind == .refund { return Problem(pointer: "#/original", "a refund cannot be refunded: pay anew") }
+        if known.currency != currency.number {
+            return Problem(pointer: "#/currency", "the original has another currency")
+        }
+        if known.amount != originalAmount {
+            return Problem(pointer: "#/originalAmount", "the original has paid \(known.amount) minor units")
+        }
+        // A verified refund passes blocks. So it must go back exactly the way that the money has come.
+        let advice = "the original has another account: leave this field out"
+        if refund.debtorAccount != known.creditorAccount { return Problem(pointer: "#/debtor/account", advice) }
+        return refund.creditorAccount == known.debtorAccount ? nil : Problem(pointer: "#/creditor/account", advice)
     }
 }
 
@@ -166,6 +194,9 @@ extension RefundOrder: RequestBody {
         amount = fields.amount("amount") ?? 0
         currency = fields.currency("currency") ?? .placeholder
         text = fields.text("text", .remittance)
+        isConfirmed = fields.flag("confirmUnverified") ?? false
+        debtor = fields.object("debtor")
+        creditor = fields.object("creditor")
         if amount > originalAmount { fields.refuse("amount", "a refund gives back at most 'originalAmount'") }
     }
 }
@@ -174,26 +205,31 @@ extension RefundOrder: RequestBody {
 package enum AuthorisationResponse: Hashable, Sendable, RequestBody {
     /// The approval of a signing has the number of the agreement.
     case approved(agreement: UInt64?)
-    case declined(Outcome)
+    /// With the ledger's reason, and the authoriser's own.
+    case declined(Outcome, Reason? = nil)
 
     private static let reasons = Outcome.allCases.filter(Outcome.declineReasons.contains)
 
     package init(_ fields: inout Fields) {
         fields.require("approved")
-        let isApproved = fields.value("approved", "true or false") { (value: Bool) in value }
+        let isApproved = fields.flag("approved")
         let reason = fields.value("reason", "one of \(Self.reasons.map(\.name).joined(separator: ", "))") {
             (name: String) in Self.reasons.first { $0.name == name }
         }
         let agreement = fields.number("agreement")
-        if isApproved == true, reason != nil { fields.refuse("reason", "only a decline has a reason") }
+        let own = fields.value("isoReason", "a status reason code of ISO 20022, as in \"FRAD\"") { (code: String) in
+            let isCode = code.utf8.count == 4 && code.allSatisfy { $0.isASCII && ($0.isUppercase || $0.isNumber) }
+            return isCode ? Reason(code: code) : nil
+        }
+        if isApproved == true, reason != nil || own != nil { fields.refuse("reason", "only a decline has a reason") }
         if isApproved == false, agreement != nil { fields.refuse("agreement", "only an approval has an agreement") }
-        self = isApproved == true ? .approved(agreement: agreement) : .declined(reason ?? .debitDeclined)
+        self = isApproved == true ? .approved(agreement: agreement) : .declined(reason ?? .debitDeclined, own)
     }
 
     /// The record that ends the reservation of a payment.
     package func record(for request: Instruction) throws -> Instruction {
         switch self {
-        case .declined(let reason): return request.rejecting(reason)
+        case .declined(let reason, _): return request.rejecting(reason)
         case .approved(let agreement):
             guard (request.kind == .sign) == (agreement != nil) else {
                 throw Problem(pointer: "#/agreement", "the approval of a signing has this field, and no other one")

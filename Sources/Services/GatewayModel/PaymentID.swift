@@ -5,7 +5,8 @@ import SuanpanDigests
 ///
 /// A reference that is a number below 2⁴⁷, without a leading zero, is the sequence of the cluster's id. Of any other
 /// reference, SHA-256 gives the sequence (47 bits) and a check value (64 more bits). The record has the check value as
-/// its `reference`, so a retry differs from another text with the same sequence.
+/// its `reference`, so a retry differs from another text with the same sequence. A pacs.008 with both UETR and TxId
+/// has the ``alias(_:)`` of its TxId in the upper half.
 package struct PaymentID: Hashable, Sendable, CustomStringConvertible {
     package let transaction: TransactionID
     package let reference: String
@@ -62,7 +63,14 @@ package struct PaymentID: Hashable, Sendable, CustomStringConvertible {
     package func names(_ record: Instruction, message: Message? = nil) -> Bool {
         guard let check, record.kind != .queryOrVoid else { return true }
         // The `reference` of a QR payment is the merchant's bill.
-        return record.kind == .qrMerchantPresented ? message.map { $0.id == self } ?? true : record.reference == check
+        if record.kind == .qrMerchantPresented { return message.map { $0.id == self } ?? true }
+        let compared: UInt64 = record.authorisedBy == .creditor ? 0xFFFF_FFFF : .max
+        return (record.reference ^ check) & compared == 0
+    }
+
+    /// The first 32 bits of the SHA-256 of a second reference.
+    package static func alias(_ text: String) -> UInt32 {
+        UInt32(truncatingIfNeeded: Digest(of: Array(text.utf8)).word(0))
     }
 }
 

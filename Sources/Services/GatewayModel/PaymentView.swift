@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanISO20022
 import SuanpanText
 
 /// A payment and its outcome, as its parties see it. Whatever concerns money comes from the record.
@@ -15,11 +16,15 @@ package struct PaymentView: Sendable {
     package let id: PaymentID
     package let record: Instruction
     /// `nil` = unknown.
-    package let decision: Decision?
+    package var decision: Decision?
     /// `nil` = the record has none, or it is missing.
     package let message: Message?
     /// Whether the record names a message that the store does not have.
     package private(set) var isMessageMissing: Bool
+    /// The authoriser's own reason for its decline.
+    package var declineReason: Reason?
+    /// The payment that a refund gives back, if it is known. A struct can hold its own type only in an array.
+    private var originals: [PaymentView] = []
 
     /// - Parameters:
     ///   - message: it must fit the record.
@@ -65,17 +70,80 @@ package struct PaymentView: Sendable {
     }
 }
 
+extension PaymentView {
+    /// Adds the original of this refund, if it has paid the refund's sender.
+    package mutating func refunds(_ payment: PaymentView) {
+        guard payment.record.id == record.refund?.original, payment.record.creditor == record.id.debtor,
+            payment.status == .accepted
+        else { return }
+        originals = [payment]
+    }
+
+    /// The id of the payment that a refund gives back.
+    package var original: PaymentID? { message?.original ?? record.refund.map { PaymentID($0.original) } }
+
+    /// The one description from which all outputs are made. Each call reads the sender's XML, if there is any.
+    package var details: PaymentDetails {
+        func customer(_ party: Party?, _ token: UInt64) -> Customer {
+            Customer(name: party?.name, account: party?.account, token: token)
+        }
+        var details = PaymentDetails(
+            debtor: customer(message?.debtor, record.debtorAccount),
+            creditor: customer(message?.creditor, record.creditorAccount), text: message?.text)
+        details.bill = message?.bill
+        details.declineReason = declineReason
+        switch record.product {
+        case .payment:
+            details.merchant = digits(record.merchant)
+            details.agreement = digits(record.agreement)
+        case .signing: details.agreement = digits(record.agreement)
+        case .sourceLeg: details.merchant = message?.destination?.merchant
+        case .destinationLeg:
+            details.merchant = message?.destination?.merchant
+            // This leg has a part of its source leg's id in place of a token.
+            details.debtor.accountToken = nil
+        default: break
+        }
+        if let xml = message?.iso20022 { details.add(xml: xml, of: record, reference: id.reference) }
+        // The sender of a refund must not say whose money comes back.
+        if let paid = originals.first?.details {
+            details.debtor = paid.creditor
+            details.creditor = paid.debtor
+            details.merchant = paid.merchant
+            details.bill = paid.bill
+            details.agreement = paid.agreement
+            details.remittance = paid.remittance
+        }
+        return details
+    }
+
+    /// `nil` = the record moves no money between participants.
+    package var reported: ReportedPayment? {
+        ReportedPayment(
+            record, decision, reference: id.reference, details: details, original: originals.first?.reported)
+    }
+}
+
+/// A number of 64 bits as text; `nil` for 0, which means none.
+private func digits(_ number: UInt64) -> String? { number == 0 ? nil : String(number) }
+
 extension PaymentView: Encodable {
+    private struct Side: Encodable {
+        let participant: ParticipantID
+        let account, accountToken, name, agent, ultimateName: String?
+    }
+
     private enum CodingKeys: CodingKey {
         case id, status, outcome, isoReason, guidance, window, time, kind, amount, currency, debtor, creditor, text
         case authorisedBy, original, originalAmount, resumes, merchant, bill, agreement, maximumAmount, validUntil
-        case digest, messageMissing, ledgerId, sourceLeg
+        case digest, messageMissing, ledgerId, sourceLeg, reasonText, returnReason, unverified, remittance, purpose
+        case endToEndId, transactionId
     }
 
     package func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
         func put(_ key: CodingKeys, _ text: String?) throws { try container.encodeIfPresent(text, forKey: key) }
-        func digits(_ number: UInt64?) -> String? { number.flatMap { $0 == 0 ? nil : String($0) } }
+        let details = details
         try put(.id, id.description)
         // Only the message has a text reference. Without it, the same payment has another `id`.
         try put(.ledgerId, record.id.description)
@@ -83,7 +151,8 @@ extension PaymentView: Encodable {
         try put(.outcome, outcome?.name)
         if let decision, let outcome {
             if status == .rejected {
-                try put(.isoReason, outcome.isoReason)
+                try put(.isoReason, declineReason?.code ?? outcome.isoReason)
+                try put(.reasonText, declineReason?.text)
                 try put(.guidance, outcome.row.guidance.rawValue)
             }
             if outcome.isKept { try put(.time, "\(decision.ledgerTime.date)T\(decision.ledgerTime.timeOfDay)Z") }
@@ -97,32 +166,35 @@ extension PaymentView: Encodable {
         try put(.amount, String(record.amount))
         try put(.currency, Money.letters(record.currency))
         for (key, participant, party) in [
-            (CodingKeys.debtor, record.id.debtor, message?.debtor), (.creditor, record.creditor, message?.creditor),
+            (CodingKeys.debtor, record.id.debtor, details.debtor), (.creditor, record.creditor, details.creditor),
         ] where participant != .none {
-            try container.encode(
-                Party(participant: participant, account: party?.account, name: party?.name), forKey: key)
+            let side = Side(
+                participant: participant, account: party.account, accountToken: party.accountToken, name: party.name,
+                agent: party.agent?.text, ultimateName: party.ultimateName)
+            try container.encode(side, forKey: key)
         }
-        try put(.text, message?.text)
+        try put(.text, details.text)
+        if !details.remittance.isEmpty { try container.encode(details.remittance, forKey: .remittance) }
+        try put(.merchant, details.merchant)
+        try put(.bill, details.bill)
+        try put(.agreement, details.agreement)
+        try put(.purpose, details.purpose)
+        try put(.endToEndId, details.identification?.endToEnd)
+        try put(.transactionId, details.identification?.transaction)
         try put(.authorisedBy, record.authorisedBy.name)
         try put(.resumes, message?.resumes?.description)
-        try put(.bill, message?.bill)
         try put(.digest, record.messageDigest?.description)
         if isMessageMissing { try container.encode(true, forKey: .messageMissing) }
         switch record.product {
         case .refund(let refund):
-            try put(.original, (message?.original ?? PaymentID(refund.original)).description)
+            try put(.original, original?.description)
+            try put(.returnReason, details.returnReason?.code)
+            if record.isUnverifiedRefund { try container.encode(true, forKey: .unverified) }
             try put(.originalAmount, String(refund.originalAmount))
         case .signing(let terms):
-            try put(.agreement, digits(record.agreement))
             try put(.maximumAmount, digits(terms.maximumAmount))
             try put(.validUntil, terms.validUntil == .none ? nil : terms.validUntil.compactText)
-        case .payment:
-            try put(.merchant, digits(record.merchant))
-            try put(.agreement, digits(record.agreement))
-        case .sourceLeg: try put(.merchant, message?.destination?.merchant)
-        case .destinationLeg(let source):
-            try put(.merchant, message?.destination?.merchant)
-            try put(.sourceLeg, source.description)
+        case .destinationLeg(let source): try put(.sourceLeg, source.description)
         default: break
         }
     }

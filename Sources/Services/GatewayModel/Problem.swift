@@ -7,7 +7,7 @@ package struct Problem: Error, Sendable, CustomStringConvertible {
     package enum Code: String, Sendable, CaseIterable {
         case malformed, forbidden, notFound, methodNotAllowed, idConflict, referenceCollision, expired, tooLarge
         case invalid, tooManyRequests, headersTooLarge, unavailable, windowNotClosed, possibleDuplicate
-        case billPaid, billClaimed, priceNotQuoted
+        case billPaid, billClaimed, priceNotQuoted, originalUnverified
 
         /// The HTTP status, and what all problems of this type have in common.
         package var row: (status: Int, title: String) {
@@ -20,6 +20,7 @@ package struct Problem: Error, Sendable, CustomStringConvertible {
             case .referenceCollision: (409, "Another reference has the same sequence")
             case .windowNotClosed: (409, "The window is not closed yet")
             case .possibleDuplicate: (409, "The payments may have been made before")
+            case .originalUnverified: (409, "The original of the refund cannot be verified")
             case .billPaid: (409, "The bill is paid")
             case .billClaimed: (409, "Another payment has claimed the bill")
             case .expired: (410, "No longer kept")

@@ -9,13 +9,16 @@ package struct Submission: Sendable {
     /// The message in its canonical form, and its digest.
     package let bytes: [UInt8]
     package let digest: Digest
+    /// Why the gateway does not send it. An objection hides no outcome: an earlier try may have been decided.
+    package var objection: Problem?
 
     package var id: PaymentID { message.id }
 
     /// Completes the record with the tokens of the message's accounts, the id's check value, and the digest.
     ///
+    /// - Parameter alias: a second reference, by which the inbox of the creditor finds the payment.
     /// - Throws: `tooLarge` if the message has more than 16 KB; `invalid` if nodes would refuse the record.
-    package init(_ record: Instruction, _ message: Message, key: AccountKey) throws {
+    package init(_ record: Instruction, _ message: Message, key: AccountKey, alias: String? = nil) throws {
         precondition(record.id == message.id.transaction && record.amount == message.amount, "another's message")
         var message = message
         message.salt = String(key.token(of: message.id.description, at: .none))
@@ -30,6 +33,7 @@ package struct Submission: Sendable {
             record.creditorAccount = key.token(of: account, at: record.creditor)
         }
         if record.kind != .qrMerchantPresented, record.order == nil { record.reference = message.id.check ?? 0 }
+        if let alias { record.reference = UInt64(PaymentID.alias(alias)) << 32 | record.reference & 0xFFFF_FFFF }
         record.messageDigest = digest
         // A node would refuse all records that are sent together with this one.
         guard record.error == nil else {

@@ -19,13 +19,15 @@ package final class Inbox: Sendable {
         let since: Ordinal
         let until: Ordinal
         let lines: [FeedLine]
-        let mayHaveGaps: Bool
+        /// Lines with ids up to this business day may be missing; `nil` = none are.
+        let gapsThrough: BusinessDay?
+        var mayHaveGaps: Bool { gapsThrough != nil }
 
         package init(
             for participants: Set<ParticipantID>, shard: ShardID, ordinals: Range<Ordinal>, lines: [FeedLine],
-            mayHaveGaps: Bool, epoch: Epoch = .zero
+            gapsThrough: BusinessDay?, epoch: Epoch = .zero
         ) {
-            (self.participants, self.shard, self.lines, self.mayHaveGaps) = (participants, shard, lines, mayHaveGaps)
+            (self.participants, self.shard, self.lines, self.gapsThrough) = (participants, shard, lines, gapsThrough)
             (self.epoch, since, until) = (epoch, ordinals.lowerBound, ordinals.upperBound)
         }
     }
@@ -191,7 +193,7 @@ package final class Inbox: Sendable {
     package func lines(of participant: ParticipantID, sequences: [UInt64]) async throws -> [FeedLine] {
         let statement = "SELECT line FROM events INDEXED BY sequences WHERE participant = $1 AND sequence = $2"
         var lines: [FeedLine] = []
-        for part in Set(sequences).filter({ $0 <= TransactionID.maximumSequence }).sorted().parts(of: 500) {
+        for part in Set(sequences).filter({ $0 <= TransactionID.maximumSequence }).sorted().parts(of: 100) {
             lines += try await run { file in
                 try part.flatMap { try file.database.run(statement, Value(participant.rawValue), Value($0)) }
                     .map { try InboxFile.line($0[0]) }
@@ -200,17 +202,49 @@ package final class Inbox: Sendable {
         return lines
     }
 
-    /// Up to 1,000 of the participant's events in a window, by shard and log position.
-    package func lines(of participant: ParticipantID, in window: WindowID, after: FeedLine?) async throws -> [FeedLine]
+    /// Some of the participant's events whose record has this `alias`, and is authorised by its creditor.
+    ///
+    /// - Parameter debtor: `nil` = any.
+    package func lines(
+        of participant: ParticipantID, alias: UInt32, days: ClosedRange<BusinessDay>, debtor: ParticipantID?, limit: Int
+    ) async throws -> [FeedLine] {
+        let statement = """
+            SELECT line FROM events INDEXED BY aliases WHERE participant = $1 AND \(InboxFile.hasAlias)
+            AND \(InboxFile.alias) = $2 AND \(InboxFile.day) = $3 AND \(InboxFile.debtor) BETWEEN $4 AND $5 LIMIT $6
+            """
+        return try await run { file in
+            func bytes(_ number: some FixedWidthInteger) -> Value { .bytes(withUnsafeBytes(of: number) { Array($0) }) }
+            var rows: [[Value]] = []
+            for day in days.lowerBound.rawValue...days.upperBound.rawValue {
+                rows += try file.database.run(
+                    statement, Value(participant.rawValue), bytes(alias), bytes(day),
+                    bytes(debtor?.rawValue ?? UInt32.min),
+                    bytes(debtor?.rawValue ?? UInt32.max), Value(limit - rows.count))
+            }
+            return try rows.map { try InboxFile.line($0[0]) }
+        }
+    }
+
+    /// Up to 500 of the participant's events in one window and shard, in the order of the log.
+    package func lines(of participant: ParticipantID, in window: WindowID, shard: ShardID, after: FeedLine?)
+        async throws -> [FeedLine]
     {
         try await run { file in
             try file.database.run(
                 """
                 SELECT line FROM events INDEXED BY windows WHERE participant = $1 AND window = $2
-                AND (shard, position) > ($3, $4) ORDER BY shard, position LIMIT 1000
-                """, Value(participant.rawValue), Value(window.rawValue), Value(after?.decision.shard.rawValue ?? 0),
+                AND shard = $3 AND position > $4 ORDER BY position LIMIT 500
+                """, Value(participant.rawValue), Value(window.rawValue), Value(shard.rawValue),
                 Value(after?.position ?? 0)
             ).map { try InboxFile.line($0[0]) }
+        }
+    }
+
+    /// Whether events with ids of this business day were deleted, or had left the cluster before the inbox came to them.
+    package func mayLack(_ day: BusinessDay, of participant: ParticipantID) async throws -> Bool {
+        try await run { file in
+            let statement = "SELECT day FROM gaps WHERE participant = $1 AND day >= $2"
+            return try !file.database.run(statement, Value(participant.rawValue), Value(day.rawValue)).isEmpty
         }
     }
 
@@ -218,22 +252,23 @@ package final class Inbox: Sendable {
 
     /// Keeps rows of a closed report. Shards keep only 128 reports, which may be less than a day.
     ///
+    /// - Parameter reports: for each participant its own row, and then those of the participants that it sponsors.
     /// - Returns: `false` if the participants are in another epoch of their shard. Then nothing is kept.
     @discardableResult
-    package func keep(_ rows: [SettlementRow], of window: WindowID, in epoch: Epoch = .zero, on day: BusinessDay)
+    package func keep(_ reports: [[SettlementRow]], of window: WindowID, in epoch: Epoch = .zero, on day: BusinessDay)
         async throws -> Bool
     {
         try await run { [topology] file in
-            for row in rows {
+            for row in reports.compactMap(\.first) {
                 let home = topology.slots.home(of: row.participant)
                 if file.progress(of: row.participant)[Int(home.rawValue) - 1].epoch != epoch { return false }
             }
             try file.database.transaction {
-                for row in rows {
+                for rows in reports {
                     var writer = WireWriter()
-                    row.encode(into: &writer)
+                    for row in rows { row.encode(into: &writer) }
                     try file.database.run(
-                        "INSERT OR IGNORE INTO reports VALUES ($1, $2, $3, $4)", Value(row.participant.rawValue),
+                        "INSERT OR IGNORE INTO reports VALUES ($1, $2, $3, $4)", Value(rows[0].participant.rawValue),
                         Value(window.rawValue), Value(day.rawValue), .bytes(writer.bytes))
                 }
             }
@@ -241,12 +276,13 @@ package final class Inbox: Sendable {
         }
     }
 
-    package func report(of participant: ParticipantID, in window: WindowID) async throws -> SettlementRow? {
+    /// The rows that were kept for a participant. Each has 72 bytes.
+    package func report(of participant: ParticipantID, in window: WindowID) async throws -> [SettlementRow]? {
         try await run { file in
             try file.database.run(
                 "SELECT row FROM reports WHERE participant = $1 AND window = $2", Value(participant.rawValue),
                 Value(window.rawValue)
-            ).first.flatMap { try? SettlementRow.decode($0[0].bytes) }
+            ).first.flatMap { try? $0[0].bytes.parts(of: 72).map { try SettlementRow.decode(Array($0)) } }
         }
     }
 

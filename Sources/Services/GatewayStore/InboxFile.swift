@@ -28,6 +28,9 @@ final class InboxFile {
         """,
         "CREATE INDEX IF NOT EXISTS sequences ON events (participant, sequence)",
         "CREATE INDEX IF NOT EXISTS windows ON events (participant, window)",
+        "CREATE INDEX IF NOT EXISTS aliases ON events (participant, \(alias), \(day), \(debtor)) WHERE \(hasAlias)",
+        // Events with ids of this business day, and of earlier ones, may be missing.
+        "CREATE TABLE IF NOT EXISTS gaps (participant PRIMARY KEY, day)",
         // Events that a shard has lost. Each names the event before it, so a caller can walk back along what it got.
         """
         CREATE TABLE IF NOT EXISTS lost (participant, shard, position, time, day, line, last_position, last_time,
@@ -39,6 +42,17 @@ final class InboxFile {
             PRIMARY KEY (participant, window)) WITHOUT ROWID
         """,
     ]
+
+    // Fields of a line's record, as SQL. docs/reference/protocol.md has their offsets.
+    static let debtor = field(at: 0, size: 4)
+    static let day = field(at: 8, size: 2)
+    static let alias = field(at: 84, size: 4)
+    /// Only a payment that its creditor authorises can be a pacs.008.
+    static let hasAlias = field(at: 47, size: 1) + " = x'02'"
+
+    private static func field(at offset: Int, size: Int) -> String {
+        "substr(line, \(Decision.size + offset + 1), \(size))"
+    }
 
     let database: SQLite
     private let topology: ClusterTopology
@@ -93,7 +107,9 @@ final class InboxFile {
                 }
                 for participant in continued {
                     progress[at][participant, default: Progress()].next = until
-                    if batch.mayHaveGaps { progress[at][participant]?.gap = until }
+                    guard let day = batch.gapsThrough else { continue }
+                    progress[at][participant]?.gap = until
+                    try noteGap(of: participant, through: day)
                 }
                 if batch.mayHaveGaps { concerned.formUnion(continued) }
             }
@@ -104,6 +120,12 @@ final class InboxFile {
             }
         }
         return concerned
+    }
+
+    private func noteGap(of participant: ParticipantID, through day: BusinessDay) throws {
+        try database.run(
+            "INSERT INTO gaps VALUES ($1, $2) ON CONFLICT DO UPDATE SET day = max(day, $2)",
+            Value(participant.rawValue), Value(day.rawValue))
     }
 
     private func save(_ participant: ParticipantID, _ at: Int) throws {
@@ -272,6 +294,8 @@ final class InboxFile {
                 try database.run(
                     "DELETE FROM events WHERE participant = $1 AND shard = $2 AND position <= $3", who, Value(at + 1),
                     Value(last.line.position))
+                // A business day may be opened up to two days before its date.
+                try noteGap(of: participant, through: day.next)
                 try save(participant, at)
             }
             return true

@@ -1,3 +1,4 @@
+import DequeModule
 import Foundation
 import SuanpanClearingModel
 import SuanpanDigests
@@ -40,24 +41,31 @@ package final class MessageStore: Sendable {
 
     /// For how many business days messages and events stay.
     package static let keptDays = 35
-    /// The most bytes that may wait for a commit. A larger put is taken if nothing else waits.
-    private static let queueLimit = 64 << 20
-    private static let rowsOfStatement = 100
+    /// One commit takes about so many bytes of each tenant. So large messages delay the small ones of others little.
+    private static let bytesOfTurn = 128 << 10
+    static let rowsOfStatement = 100
 
-    /// The puts that share one commit.
-    private final class Group: @unchecked Sendable {
-        /// Only under the lock of `next`, until the writer takes the group.
-        var rows: [Row] = []
-        var size = 0
-        /// The days that have failed. Only for the writer.
-        var errors: [BusinessDay: any Error] = [:]
+    /// What one call writes. All calls that wait share a commit.
+    private final class Write: @unchecked Sendable {
+        let rows: [Row]
+        let bindings: [Binding]
+        let size: Int
+        /// The rivals of the bindings; `nil` = it still waits. Only the writer's thread uses it.
+        var result: Result<[[[UInt8]]], any Error>?
+
+        init(rows: [Row] = [], bindings: [Binding] = []) {
+            self.rows = rows
+            self.bindings = bindings
+            size = rows.reduce(0) { $0 + MessageStore.size(of: $1) } + bindings.count * MessageStore.bindingSize
+        }
     }
 
     private let writer: Worker<MessageDatabases>
     private let reader: Worker<MessageDatabases>
-    /// Statements and batches read here, so that they delay no authorisation response.
+    /// Searches and deletions run here, so that they delay no authorisation response.
     private let bulkReader: Worker<MessageDatabases>
-    private let next = Mutex(Group())
+    /// By tenant.
+    private let waiting = Mutex<[UInt64: Deque<Write>]>([:])
     /// A day that the last commit could not write.
     private let failedDay = Mutex<BusinessDay?>(nil)
 
@@ -87,48 +95,92 @@ package final class MessageStore: Sendable {
     ///
     /// - Throws: `ShareExceeded` too.
     package func put(_ rows: [Row]) async throws {
-        if rows.isEmpty { return }
-        try charge(rows)
-        let size = rows.reduce(0) { $0 + Self.size(of: $1) }
-        let days = Set(rows.map(\.key.id.day))
-        let group = try next.withLock { group in
-            guard group.size == 0 || group.size + size <= Self.queueLimit else {
-                throw StoreError("too many messages wait for the store")
+        for row in rows { try charge(Self.size(of: row), to: row.key.id.instructing) }
+        var rest = rows[...]
+        while !rest.isEmpty {
+            var size = 0
+            let part = rest.prefix { row in
+                defer { size += Self.size(of: row) }
+                return size < Self.bytesOfTurn
             }
-            // The first put of a group starts its commit. The others join until the writer is free.
-            if group.size == 0 { writer.start(commit) }
-            group.rows += rows
-            group.size += size
-            return group
+            _ = try await write(Write(rows: Array(part)))
+            rest = rest.dropFirst(part.count)
         }
-        // This runs after the group's commit.
-        try await writer.run { _ in if let error = days.lazy.compactMap({ group.errors[$0] }).first { throw error } }
+    }
+
+    /// Returns when the bindings are durable.
+    ///
+    /// - Returns: for each, the other values that hold its names. If there are none, it is made.
+    /// - Throws: `ShareExceeded` too.
+    package func bind(_ bindings: [Binding], for sender: ParticipantID) async throws -> [[[UInt8]]] {
+        try charge(bindings.count * Self.bindingSize, to: sender)
+        var rivals: [[[UInt8]]] = []
+        for part in bindings.parts(of: Self.bytesOfTurn / Self.bindingSize) {
+            rivals += try await write(Write(bindings: Array(part)))
+        }
+        return rivals
     }
 
     /// With an estimate for its key and its index.
     private static func size(of row: Row) -> Int { row.bytes.count + 128 }
+    private static let bindingSize = 512
 
-    private func charge(_ rows: [Row]) throws {
+    private func charge(_ bytes: Int, to sender: ParticipantID) throws {
+        guard sender != .none else { return }
         try used.withLock { used in
             if used.since + .seconds(86_400) < .now { used = (.now, [:]) }
-            for row in rows where row.key.id.instructing != .none {
-                let sum = used.bytes[row.key.id.instructing, default: 0] + Self.size(of: row)
-                guard sum <= share else { throw ShareExceeded(bytes: share) }
-                used.bytes[row.key.id.instructing] = sum
-            }
+            let sum = used.bytes[sender, default: 0] + bytes
+            guard sum <= share else { throw ShareExceeded(bytes: share) }
+            used.bytes[sender] = sum
         }
     }
 
-    @Sendable private func commit(to databases: MessageDatabases) {
-        let group = next.withLock { next in
-            defer { next = Group() }
-            return next
+    private func write(_ write: Write) async throws -> [[[UInt8]]] {
+        let tenant = Tenant.current
+        waiting.withLock { $0[tenant, default: []].append(write) }
+        do {
+            return try await writer.run { databases in
+                while write.result == nil, self.commit(to: databases) {}
+                guard let result = write.result else { throw StoreError("the caller has stopped waiting") }
+                return try result.get()
+            }
+        } catch {
+            // While a disk hangs, the writes must not pile up.
+            waiting.withLock { $0[tenant]?.removeAll { $0 === write } }
+            throw error
+        }
+    }
+
+    /// Writes one turn of each tenant. Returns whether anything was waiting.
+    private func commit(to databases: MessageDatabases) -> Bool {
+        var writes: [Write] = []
+        waiting.withLock { waiting in
+            for tenant in Array(waiting.keys) {
+                var size = 0
+                while size < Self.bytesOfTurn, let write = waiting[tenant]?.popFirst() {
+                    writes.append(write)
+                    size += write.size
+                }
+                if waiting[tenant]?.isEmpty == true { waiting[tenant] = nil }
+            }
         }
         // A damaged file of one day must not stop the payments of another.
-        for (day, rows) in Dictionary(grouping: group.rows, by: \.key.id.day) {
-            do { try Self.insert(rows, of: day, into: databases[day]) } catch { group.errors[day] = error }
+        var errors: [BusinessDay: any Error] = [:]
+        for (day, rows) in Dictionary(grouping: writes.flatMap(\.rows), by: \.key.id.day) {
+            do { try Self.insert(rows, of: day, into: databases[day]) } catch { errors[day] = error }
         }
-        failedDay.withLock { $0 = group.errors.keys.max() }
+        var rivals: ArraySlice<[[UInt8]]> = []
+        if case let bindings = writes.flatMap(\.bindings), !bindings.isEmpty {
+            do { rivals = try Binding.insert(bindings, into: databases[.none])[...] } catch { errors[.none] = error }
+        }
+        for write in writes {
+            let days = write.bindings.isEmpty ? write.rows.map(\.key.id.day) : [.none]
+            let error = days.lazy.compactMap { errors[$0] }.first
+            write.result = error.map { .failure($0) } ?? .success(Array(rivals.prefix(write.bindings.count)))
+            rivals = rivals.dropFirst(write.bindings.count)
+        }
+        if !writes.isEmpty { failedDay.withLock { $0 = errors.keys.max() } }
+        return !writes.isEmpty
     }
 
     private static func insert(_ rows: [Row], of day: BusinessDay, into database: any Database) throws {
@@ -150,35 +202,45 @@ package final class MessageStore: Sendable {
         }
     }
 
-    private static func list(_ count: Int, from first: Int) -> String {
+    static func list(_ count: Int, from first: Int) -> String {
         (first..<first + count).map { "$\($0)" }.joined(separator: ", ")
     }
 
     /// The bytes of each row, unchecked; `nil` = the store has no such row.
     package func get(_ keys: [MessageKey]) async throws -> [[UInt8]?] {
         var messages: [[UInt8]?] = []
-        for part in keys.parts(of: 1_000) {
-            let worker = keys.count > Self.rowsOfStatement ? bulkReader : reader
-            messages += try await worker.run { try self.select(part, from: $0) }
+        for part in keys.parts(of: Self.rowsOfStatement) {
+            messages += try await reader.run { try self.select(part, from: $0) }
         }
         return messages
     }
 
+    /// The values of those names that are bound.
+    package func values(of names: [[UInt8]]) async throws -> Binding.Values {
+        try await reader.run { try $0.mayHave(.none) ? Binding.select(names, from: $0[.none]) : [:] }
+    }
+
+    /// The values of up to `limit` names that begin with these bytes. A name has at most 32 bytes more.
+    package func values(under prefix: [UInt8], limit: Int) async throws -> [[UInt8]] {
+        try await reader.run { databases in
+            guard try databases.mayHave(.none) else { return [] }
+            return try databases[.none].run(
+                "SELECT value FROM bindings WHERE name BETWEEN $1 AND $2 LIMIT $3", .bytes(prefix),
+                .bytes(prefix + repeatElement(255, count: 32)), Value(limit)
+            ).map { $0[0].bytes }
+        }
+    }
+
     private func select(_ keys: ArraySlice<MessageKey>, from databases: MessageDatabases) throws -> [[UInt8]?] {
         var found: [[UInt8]: [UInt8]] = [:]
-        for (day, keys) in Dictionary(grouping: keys, by: \.id.day) where try databases.mayHave(day) {
+        for (day, keys) in Dictionary(grouping: keys, by: \.id.day) where try day != .none && databases.mayHave(day) {
             do {
-                let database = try databases[day]
-                for part in keys.parts(of: Self.rowsOfStatement) {
-                    // Each term is one look-up in the primary key, however many rows a sender has stored under its id.
-                    let terms = (0..<part.count).map {
-                        "(day = $1 AND id = $\(2 + 2 * $0) AND digest = $\(3 + 2 * $0))"
-                    }
-                    let rows = try database.run(
-                        "SELECT id, digest, body FROM messages WHERE \(terms.joined(separator: " OR "))",
-                        [Value(day.rawValue)] + part.flatMap { [.bytes($0.id.bytes), .bytes($0.digest.bytes)] })
-                    for row in rows { found[row[0].bytes + row[1].bytes] = row[2].bytes }
-                }
+                // Each term is one look-up in the primary key, however many rows a sender has stored under its id.
+                let terms = keys.indices.map { "(day = $1 AND id = $\(2 + 2 * $0) AND digest = $\(3 + 2 * $0))" }
+                let rows = try databases[day].run(
+                    "SELECT id, digest, body FROM messages WHERE \(terms.joined(separator: " OR "))",
+                    [Value(day.rawValue)] + keys.flatMap { [.bytes($0.id.bytes), .bytes($0.digest.bytes)] })
+                for row in rows { found[row[0].bytes + row[1].bytes] = row[2].bytes }
             } catch let error as StoreError where error.isDamage {
                 // These rows are missing. An error would stop all later events of their parties, for weeks.
                 damagedReads.add(1, ordering: .relaxed)
@@ -188,13 +250,16 @@ package final class MessageStore: Sendable {
     }
 
     /// The keys of all rows whose id has these parties, one of these days, and one of these sequences.
+    ///
+    /// - Parameter limit: the search ends when it has found so many.
     package func keys(
-        debtor: ParticipantID, instructing: ParticipantID, days: ClosedRange<BusinessDay>, sequences: [UInt64]
+        debtor: ParticipantID, instructing: ParticipantID, days: ClosedRange<BusinessDay>, sequences: [UInt64],
+        limit: Int = .max
     ) async throws -> [MessageKey] {
         let parts = Array(Set(sequences)).parts(of: 500)
         var keys: [MessageKey] = []
         for day in (days.lowerBound.rawValue...days.upperBound.rawValue).map({ BusinessDay($0) }) {
-            keys += try await bulkReader.run { databases -> [MessageKey] in
+            keys += try await bulkReader.run { [left = limit - keys.count] databases -> [MessageKey] in
                 guard try databases.mayHave(day) else { return [] }
                 let database = try databases[day]
                 func id(_ sequence: UInt64) -> Value {
@@ -204,11 +269,14 @@ package final class MessageStore: Sendable {
                 if try database.run(any, Value(day.rawValue), id(0), id(TransactionID.maximumSequence)).isEmpty {
                     return []
                 }
-                return try parts.flatMap { part in
-                    try database.run(
-                        "SELECT id, digest FROM messages WHERE day = $1 AND id IN (\(Self.list(part.count, from: 2)))",
-                        [Value(day.rawValue)] + part.map(id))
-                }.compactMap { MessageKey(id: $0[0].bytes, digest: $0[1].bytes) }
+                var rows: [[Value]] = []
+                for part in parts {
+                    let ids = Self.list(part.count, from: 2)
+                    rows += try database.run(
+                        "SELECT id, digest FROM messages WHERE day = $1 AND id IN (\(ids)) LIMIT $\(part.count + 2)",
+                        [Value(day.rawValue)] + part.map(id) + [Value(left - rows.count)])
+                }
+                return rows.compactMap { MessageKey(id: $0[0].bytes, digest: $0[1].bytes) }
             }
         }
         return keys
@@ -225,7 +293,12 @@ package final class MessageStore: Sendable {
         let failed = failedDay.withLock { $0 }
         let day = failed ?? BusinessDay(UInt16(clamping: time(nil) / 86_400))
         let key = MessageKey(id: .init(debtor: .none, instructing: .none, day: day, sequence: 0), digest: .init(of: []))
-        if failed != nil { try await put([(key, (0..<16_384).map { _ in .random(in: 0...255) })]) }
+        func noise(_ count: Int) -> [UInt8] { (0..<count).map { _ in .random(in: 0...255) } }
+        if failed == BusinessDay.none {
+            _ = try await bind([Binding([noise(16)], to: noise(16_384), day: .none)], for: .none)
+        } else if failed != nil {
+            try await put([(key, noise(16_384))])
+        }
         _ = try await get([key])
     }
 
@@ -236,7 +309,8 @@ package final class MessageStore: Sendable {
 }
 
 extension Array {
-    func parts(of size: Int) -> [ArraySlice<Element>] {
+    /// Slices of this size, and a last one with the rest.
+    package func parts(of size: Int) -> [ArraySlice<Element>] {
         stride(from: 0, to: count, by: size).map { self[$0...].prefix(size) }
     }
 }

@@ -2,6 +2,7 @@ import Foundation
 import NIOCore
 import SuanpanClearingModel
 import SuanpanEngine
+import SuanpanText
 import SuanpanWire
 
 /// Injected faults, and emulated latency between cities.
@@ -177,6 +178,6 @@ extension NodeConfiguration {
     func faults() throws -> NodeFaults? {
         guard let faultsFile else { return nil }
         guard FileManager.default.fileExists(atPath: faultsFile) else { return NodeFaults() }
-        return try JSONDecoder().decode(NodeFaults.self, from: Data(contentsOf: URL(fileURLWithPath: faultsFile)))
+        return try JSON.decode(NodeFaults.self, from: Data(contentsOf: URL(fileURLWithPath: faultsFile)))
     }
 }

@@ -58,11 +58,15 @@ package struct AccountKey: Sendable {
 
     package var text: String { bytes.hex + "\n" }
 
-    /// The first 8 bytes of HMAC-SHA-256 (RFC 2104) of `PARTICIPANT:ACCOUNT`, little endian. The account loses spaces
-    /// and hyphens, and its ASCII letters become capitals.
+    /// The first 8 bytes of HMAC-SHA-256 (RFC 2104) of `PARTICIPANT:ACCOUNT`, little endian. The account loses all
+    /// ASCII characters but letters and digits, and its letters become capitals. So punctuation passes no block.
+    /// A card's token that begins with `tok_` keeps its underscores too.
     package func token(of account: String, at participant: ParticipantID) -> UInt64 {
         var text = Array("\(participant):".utf8)
-        for byte in account.utf8 where byte != UInt8(ascii: " ") && byte != UInt8(ascii: "-") {
+        let isCard = account.hasPrefix("tok_") || account.hasPrefix("TOK_")
+        for byte in account.utf8 {
+            let isLetterOrDigit = byte >= 0x80 || (0x30...0x39).contains(byte) || (0x61...0x7A).contains(byte | 32)
+            guard isLetterOrDigit || isCard && byte == UInt8(ascii: "_") else { continue }
             text.append((UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte) ? byte - 32 : byte)
         }
         var code = [UInt8](repeating: 0, count: 32)

@@ -36,6 +36,8 @@ package final class PostgreSQL: Database {
         guard PQstatus(handle) == CONNECTION_OK, PQsetnonblocking(handle, 1) == 0 else { throw connectionError() }
         PQsetNoticeProcessor(handle, { _, _ in }, nil)
         try run("SET statement_timeout = '3s'")
+        // A statement after a lock must see what was committed before the lock was granted.
+        try run("SET default_transaction_isolation = 'read committed'")
         // A gateway that vanishes in a transaction must not keep its rows locked.
         try run("SET idle_in_transaction_session_timeout = '10s'")
         try run(

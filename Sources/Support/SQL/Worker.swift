@@ -1,15 +1,48 @@
+import DequeModule
 import Dispatch
 import Synchronization
 
+/// For whom a task uses a store. Tenants take turns, so one with a thousand waiting calls delays another by one call.
+package enum Tenant {
+    /// 0 = the process itself.
+    @TaskLocal package static var current: UInt64 = 0
+}
+
 /// Runs blocking work on a thread of its own, one piece after the other. Only that thread touches the state.
+/// The calls of each `Tenant` keep their order.
 package final class Worker<State: AnyObject>: @unchecked Sendable {
     /// A disk may hang for ever. No caller waits longer than this.
     private static var seconds: Int { 8 }
 
     private let state: State
     private let queue = DispatchQueue(label: "store")
-    private let waiting = Atomic(0)
+    private let waiting = Mutex(Queues())
     private let failed = Atomic(0)
+
+    private struct Queues {
+        typealias Piece = @Sendable (State) -> Void
+
+        /// It comes before the work of all tenants.
+        var started: Deque<Piece> = []
+        private var pieces: [UInt64: Deque<Piece>] = [:]
+        /// The tenants with waiting work, the next one first.
+        private var turns: Deque<UInt64> = []
+
+        /// Returns whether the tenant has room for it.
+        mutating func add(_ piece: @escaping Piece, for tenant: UInt64) -> Bool {
+            guard pieces[tenant]?.count ?? 0 < 20_000 else { return false }
+            if pieces[tenant] == nil { turns.append(tenant) }
+            pieces[tenant, default: []].append(piece)
+            return true
+        }
+
+        mutating func next() -> Piece? {
+            if let piece = started.popFirst() { return piece }
+            guard let tenant = turns.popFirst() else { return nil }
+            defer { if pieces[tenant]?.isEmpty == true { pieces[tenant] = nil } else { turns.append(tenant) } }
+            return pieces[tenant]?.popFirst()
+        }
+    }
 
     /// A caller, whom either the work or the timeout resumes.
     private final class Caller<Reply: Sendable>: Sendable {
@@ -22,25 +55,30 @@ package final class Worker<State: AnyObject>: @unchecked Sendable {
 
     package var failures: Int { failed.load(ordering: .relaxed) }
 
-    /// Queues work for which nobody waits.
-    package func start(_ work: @escaping @Sendable (State) -> Void) { queue.async { work(self.state) } }
+    /// Queues work for which nobody waits. It runs before each later call.
+    package func start(_ work: @escaping @Sendable (State) -> Void) {
+        waiting.withLock { $0.started.append(work) }
+        runNext()
+    }
+
+    private func runNext() { queue.async { self.waiting.withLock { $0.next() }?(self.state) } }
 
     /// Cancelling the task does not end the call.
     package func run<Reply: Sendable>(_ work: @escaping @Sendable (State) throws -> Reply) async throws -> Reply {
         var hasFailed = true
         defer { if hasFailed { failed.add(1, ordering: .relaxed) } }
-        guard waiting.load(ordering: .relaxed) < 20_000 else { throw StoreError("too many calls wait for the store") }
-        waiting.add(1, ordering: .relaxed)
+        let tenant = Tenant.current
         let reply: Reply = try await withCheckedThrowingContinuation { continuation in
             let caller = Caller(continuation)
             let end = DispatchTime.now() + .seconds(Self.seconds)
             DispatchQueue.global().asyncAfter(deadline: end) {
                 caller.resume(.failure(StoreError("the store has not replied within \(Self.seconds) s")))
             }
-            queue.async {
-                self.waiting.subtract(1, ordering: .relaxed)
-                if .now() < end { caller.resume(Result { try work(self.state) }) }
+            let piece: Queues.Piece = { state in if .now() < end { caller.resume(Result { try work(state) }) } }
+            guard waiting.withLock({ $0.add(piece, for: tenant) }) else {
+                return caller.resume(.failure(StoreError("too many calls wait for the store")))
             }
+            runNext()
         }
         hasFailed = false
         return reply

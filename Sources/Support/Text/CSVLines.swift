@@ -30,6 +30,8 @@ package struct CSVLines {
     package private(set) var error: FileError?
     /// The number of fields of the present record.
     package var count: Int { fields.count }
+    /// Whether the file lacks its last line end. Then it may have been cut within its last field.
+    package var mayBeCut: Bool { bytes.last.map { !"\r\n".utf8.contains($0) } ?? false }
 
     private let bytes: UnsafeRawBufferPointer
     private let hasComments: Bool

@@ -15,6 +15,8 @@ package struct CSVTable: Sendable {
     package private(set) var header: [Field] = []
     /// Every row has as many fields as the header.
     package private(set) var rows: [[Field]] = []
+    /// See `CSVLines.mayBeCut`.
+    package private(set) var mayBeCut = false
 
     /// Reads a file in any encoding that `CSVLines.read` knows.
     ///
@@ -27,6 +29,7 @@ package struct CSVTable: Sendable {
             try bytes.withUnsafeBytes { bytes in
                 try CSVLines.read(bytes, hasComments: hasComments) { lines in
                     columns = try lines.readHeader(known: known)
+                    mayBeCut = lines.mayBeCut
                     header = zip(columns.names, lines.positions).map {
                         Field(text: $0, line: $1.line, column: $1.column)
                     }

@@ -14,13 +14,33 @@ package enum JSON {
 
     package static func text(_ value: some Encodable) -> String { String(decoding: bytes(value), as: UTF8.self) }
 
-    /// - Throws: `DecodingError`.
+    /// - Throws: `JSONError` unless the bytes pass the strict reader, or `DecodingError`.
     package static func decode<Value: Decodable>(
         _ type: Value.Type = Value.self, from bytes: some Collection<UInt8>
     ) throws -> Value {
+        let bytes = Array(bytes)
+        try JSONValue.validate(bytes)
+        guard !hasLongNumber(bytes) else { throw JSONError(reason: "a number has over \(longestNumber) characters") }
         let decoder = JSONDecoder()
         decoder.nonConformingFloatDecodingStrategy =
             .convertFromString(positiveInfinity: "Infinity", negativeInfinity: "-Infinity", nan: "NaN")
         return try decoder.decode(type, from: Data(bytes))
+    }
+
+    /// Foundation's decoder traps at a large integer that is written with over 127 decimals.
+    private static let longestNumber = 64
+
+    /// - Parameter bytes: valid JSON.
+    private static func hasLongNumber(_ bytes: [UInt8]) -> Bool {
+        var isInString = false
+        var isEscaped = false
+        var length = 0
+        for byte in bytes {
+            if byte == UInt8(ascii: "\""), !isEscaped { isInString.toggle() }
+            isEscaped = byte == UInt8(ascii: "\\") && !isEscaped
+            length = !isInString && "0123456789.".utf8.contains(byte) ? length + 1 : 0
+            if length > longestNumber { return true }
+        }
+        return false
     }
 }

@@ -60,6 +60,7 @@ extension Outcome {
         case .creditorOffline: ("\(creditor) is offline", "wait a moment, because \(offline)")
         case .refundExceeded: ("the refunds would exceed the original payment", "refund less")
         case .notRefundable: ("the payment is at least \(Limits.refundDays) days old", "send a payout")
+        case .accountMissing: ("an account is required for a regulatory reason", "name the payer's account")
         case .blockedByAuthority: ("stopped for a regulatory reason", "do not try again, and contact the bank")
         case .accountInsufficientFunds: ("\(declined), insufficient funds", "fund the account or choose another")
         case .debtorAccountClosed: ("\(declined), account closed", "choose another account")

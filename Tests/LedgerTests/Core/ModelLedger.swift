@@ -189,12 +189,24 @@ struct ModelLedger {
         if let refusal = missingRight(of: record) { return refusal }
         if debtor.id == creditor.id { return .sameParticipant }
         if debtor.currency != record.currency || creditor.currency != record.currency { return .currencyNotAccepted }
-        if record.kind != .refund, isBlocked(record) { return .blockedByAuthority }
+        if record.kind != .refund || record.isUnverifiedRefund {
+            if isBlocked(record) { return .blockedByAuthority }
+            for block in blocks.map(\.block) {
+                let hidesPayer = block.participant == debtor.id && record.debtorAccount == 0
+                let hidesPayee =
+                    block.participant == creditor.id && record.creditorAccount == 0 && record.kind == .refund
+                if hidesPayer && block.scope.stopsPaying || hidesPayee && block.scope.stopsReceiving {
+                    return .accountMissing
+                }
+            }
+        }
         var capKey: Debtor?
         let permission = instructing.id == debtor.id ? nil : permission(for: record, debtor: debtor)
         if let permission {
             if record.amount > permission.maximumAmount { return .permissionLimitExceeded }
-            if record.amount > permission.floorLimit, record.authoriser != debtor.id { return .authorisationRequired }
+            let isRaised = permission.debtors == .one(debtor.id) && permission.dailyCap > 0
+            let floorLimit = debtor.hasStandIn && !isRaised ? 0 : permission.floorLimit
+            if record.amount > floorLimit, record.authoriser != debtor.id { return .authorisationRequired }
             if permission.dailyCap > 0 {
                 // Sums belong to the pair of instructing participant and debtors, not to one version of the permission.
                 var identity = Permission(

@@ -3,12 +3,14 @@ import SuanpanTestKit
 
 /// The table: a record for each outcome.
 extension OutcomeTableTests {
-    static var rows: [Row] { plain + requests + rejections + refunds + notes + [blocked] }
+    static var rows: [Row] { plain + requests + rejections + refunds + notes + blocked }
 
-    private static var blocked: Row {
-        Row(
-            outcome: .blockedByAuthority, isoReason: "RR04", disposition: .final,
-            record: payment(1, 2, 5, sequence: 1).between(77, 0))
+    private static var blocked: [Row] {
+        let record = payment(78, 2, 5, sequence: 1)
+        return [
+            Row(outcome: .blockedByAuthority, isoReason: "RR04", disposition: .final, record: record.between(77, 0)),
+            Row(outcome: .accountMissing, isoReason: "RR01", disposition: .final, record: record),
+        ]
     }
 
     /// Payments without authorisation.

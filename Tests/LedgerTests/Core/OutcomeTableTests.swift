@@ -20,7 +20,7 @@ struct OutcomeTableTests {
         let driver = ShardDriver()
         driver.load(
             [
-                bank(1), bank(2), bank(3, status: .suspended), bank(4, netDebitCap: 10),
+                bank(1), bank(2), bank(78), bank(3, status: .suspended), bank(4, netDebitCap: 10),
                 Participant(id: ParticipantID(5), kind: .bank, currency: 840, netDebitCap: 1_000),
                 Participant(id: ParticipantID(6), kind: .paymentInstitution, currency: 156, netDebitCap: 1_000),
                 Participant(id: ParticipantID(7), kind: .regulator, currency: 156, netDebitCap: 1_000),
@@ -31,7 +31,7 @@ struct OutcomeTableTests {
                     dailyCap: 600),
                 Permission(instructing: ParticipantID(3), debtors: .one(ParticipantID(1)), maximumAmount: 500),
             ])
-        driver.load(blocks: [BlockRow(number: 0, block: block(1, 77))])
+        driver.load(blocks: [BlockRow(number: 0, block: block(78, 77))])
         driver.open(testDay)
         return driver
     }

@@ -17,7 +17,7 @@ extension RandomWorld {
             currency: before?.currency ?? (random.chance(90) ? 156 : 840),
             netDebitCap: random.below(random.chance(40) ? 6_000_000 : 60_000),
             responseTimeout: UInt16(random.below(30)),
-            isInDefault: random.chance(5))
+            isInDefault: random.chance(5), hasStandIn: accounts.chance(15))
     }
 
     mutating func randomPermission() -> Permission {
@@ -103,8 +103,9 @@ extension RandomWorld {
         let id = TransactionID(
             debtor: debtor, instructing: debtor, day: random.pick(model.openDays + [testDay]),
             sequence: 20_000 + random.below(3_000))
-        let refund = Instruction.refund(1 + random.below(4_500), of: original, id: id)
+        var refund = Instruction.refund(1 + random.below(4_500), of: original, id: id)
             .between(accounts.below(3), accounts.below(3))
+        refund.isUnverifiedRefund = accounts.chance(30)
         return random.chance(30)
             ? refund.withAuthorisation(random.below(2) == 0 ? .debtor : .creditor, timeout: 20) : refund
     }

@@ -72,6 +72,23 @@ struct BlockTests {
         #expect(isStopped(next(from: 2, to: 3).between(7, 0).withAuthorisation()) && shard.money(2) == money)
     }
 
+    @Test(arguments: AccountBlock.Scope.allCases)
+    func noMissingAccountAndNoUnverifiedRefundPasses(scope: AccountBlock.Scope) {
+        set(block(1, 7))
+        set(block(1, 7, scope))
+        func refund(from debtor: UInt32, _ payer: UInt64, _ payee: UInt64) -> Outcome? {
+            var record = Instruction.refund(1, of: next(from: 3 - debtor, to: debtor), id: next(from: debtor).id)
+            record.isUnverifiedRefund = true
+            return shard.decide(record.between(payer, payee)).outcome
+        }
+        #expect(shard.decide(next()).outcome == (scope.stopsPaying ? .accountMissing : .accepted))
+        let (stopped, free): ([Outcome], [Outcome]) = (
+            [.accountMissing, .blockedByAuthority, .accepted], [.accepted, .accepted, .accepted]
+        )
+        #expect([0, 7, 8].compactMap { refund(from: 1, $0, 0) } == (scope.stopsPaying ? stopped : free))
+        #expect([0, 7, 8].compactMap { refund(from: 2, 0, $0) } == (scope.stopsReceiving ? stopped : free))
+    }
+
     @Test func signingsAndBothLegsOfAnExchangeAreStopped() throws {
         set(block(1, 5, .paying), block(3, 7, .receiving))
         let signing = Instruction.sign(
@@ -79,7 +96,7 @@ struct BlockTests {
         #expect(isStopped(signing.between(5, 0)))
         let order = ExchangeOrder(amount: 1, payee: ParticipantID(3), provider: ParticipantID(2))
         func leg() -> Instruction { .sourceLeg(next().id, paying: 1, currency: 156, to: ParticipantID(2), for: order) }
-        #expect(isStopped(leg().between(0, 7)) && isStopped(leg().between(5, 8)) && !isStopped(leg().between(0, 8)))
+        #expect(isStopped(leg().between(0, 7)) && isStopped(leg().between(5, 8)) && !isStopped(leg().between(6, 8)))
         #expect(isStopped(try #require(leg().between(0, 7).destinationLeg(in: 156))))
     }
 

@@ -5,6 +5,7 @@ import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanLocalCluster
 import SuanpanText
+import SuanpanWire
 
 struct GatewayAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -12,6 +13,9 @@ struct GatewayAdd: AsyncParsableCommand {
         discussion: """
             The participant gets a certificate if it has none, a file for 'curl -K', and a .p12 file for browsers. \
             Simulated banks and generated loads leave it out from now on. The command can be repeated.
+
+            With stand-in, nobody can debit the participant: its floor limit is 0 with every institution. To raise it, \
+            import a permission for this participant alone, with a daily cap.
 
             With --sponsor, the command first adds an indirect participant of this name to the directory. It pays with \
             its sponsor's funds, and gets the next free id.
@@ -49,9 +53,13 @@ struct GatewayAdd: AsyncParsableCommand {
             throw FlagError("give --sponsor and --net-debit-cap together")
         }
         // A broken file stops the command before it changes the directory.
-        _ = try workspace.gatewayFile()
+        let file = try workspace.gatewayFile()
         let id = try await chosen()
-        let added = try await workspace.addToGateway([id], standsIn: standIn)[0]
+        let standsIn = standIn ?? file.participants.contains { $0.id == id && $0.standsIn }
+        // Whenever the command is interrupted, no gateway stands in for a bank that the ledger does not protect.
+        if standsIn { try await tellLedger(id, hasStandIn: true) }
+        let added = try await workspace.addToGateway([id], standsIn: standsIn)[0]
+        if standIn == false { try await tellLedger(id, hasStandIn: false) }
         let (files, name) = (workspace.certificates, Certificates.name(of: id))
         // A revoked certificate is renewed only if somebody says so.
         _ = try Access.identity(name, workspace)
@@ -73,6 +81,22 @@ struct GatewayAdd: AsyncParsableCommand {
         if try workspace.isElsewhere() {
             Terminal.note("gateways on other machines need gateway.yaml and certificates/gateway-client-* anew")
         }
+    }
+
+    private func tellLedger(_ id: ParticipantID, hasStandIn: Bool) async throws {
+        try await change([.standIn(id, hasStandIn)])
+        guard hasStandIn else { return }
+        let client = try Access.asOperator(workspace)
+        defer { client.close() }
+        let raised = try await client.permissions().filter {
+            $0.debtors == .one(id) && $0.status == .active && $0.floorLimit > 0 && $0.dailyCap > 0
+        }
+        for one in raised { Terminal.note("participant \(one.instructing) keeps its floor limit, under its daily cap") }
+    }
+
+    private func change(_ changes: [DirectoryChange]) async throws {
+        guard let behind = try await workspace.shards(behind: workspace.change(changes)) else { return }
+        Terminal.note("not yet known in \(behind): see 'suanpan cluster status\(workspace.flag)'")
     }
 
     private func chosen() async throws -> ParticipantID {
@@ -113,10 +137,7 @@ struct GatewayAdd: AsyncParsableCommand {
             all.first { $0.id == id }
             ?? Participant(id: id, kind: .indirect, currency: sponsor.currency, netDebitCap: 0)
         entry.netDebitCap = cap
-        let version = try await workspace.change([.participant(entry), .profile(profile)])
-        if let behind = try await workspace.shards(behind: version) {
-            Terminal.note("not yet known in \(behind): see 'suanpan cluster status\(workspace.flag)'")
-        }
+        try await change([.participant(entry), .profile(profile)])
         return id
     }
 }

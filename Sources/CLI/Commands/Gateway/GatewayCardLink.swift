@@ -102,7 +102,7 @@ struct GatewayCardLink: AsyncParsableCommand {
         return try await onThread { [limit] in
             try workspace.certifyIssuer(of: network)
             let issuer = CardLinkService.Issuer(address: issuer, name: Certificates.issuerName(of: network)) {
-                try workspace.certificates.credentials(name)
+                try workspace.credentials(name, of: "card-link-\(network)")
             }
             return try CardLinkService(
                 network: network, yearLimit: limit, path: workspace.cardFile(of: network), client: client,

@@ -120,7 +120,7 @@ struct GatewayRun: AsyncParsableCommand {
         }
         let server = GatewayServer(
             gateway: gateway, host: host, port: ports.https, adminHost: adminHost, adminPort: ports.admin,
-            credentials: { try workspace.certificates.credentials(Certificates.gatewayServer) },
+            credentials: { try workspace.credentials(Certificates.gatewayServer, of: "gateway-\(number)") },
             cluster: topology.cluster, log: log)
         let (listening, sink) = AsyncStream.makeStream(of: Int.self)
         try await withThrowingTaskGroup { [roster] group in

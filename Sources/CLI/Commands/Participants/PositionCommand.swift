@@ -58,7 +58,10 @@ struct PositionCommand: AsyncParsableCommand {
         let names = await ParticipantNames(of: output.json ? [] : [participant], in: location.workspace)
         var rows = [
             ["participant", names.label(participant)], ["shard", "\(reply.shard)"],
-            ["status", "\(status)" + (reply.isInDefault ? ", in default" : "")],
+            [
+                "status",
+                "\(status)" + (reply.isInDefault ? ", in default" : "") + (reply.hasStandIn ? ", with stand-in" : ""),
+            ],
             ["net debit cap", money(reply.netDebitCap)], ["prefunded", money(reply.prefunded)],
             ["settled", money(reply.settled)], ["reserved", money(reply.reserved)],
             ["available", money(reply.available)],

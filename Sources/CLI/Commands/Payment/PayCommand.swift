@@ -45,6 +45,7 @@ struct PayCommand: PaymentRetry {
     var agreement: UInt64?
     @Option(help: "Instead of --debtor and --instructing, the whole id: \(TransactionID.form).")
     var id: TransactionID?
+    @Option(help: "The payer's account. A bank that has a blocked account needs it.") var account: AccountOption?
     @Option(help: "Pay with a foreign card: its token, as in tok_visitor. The debtor is its card network.")
     var card: String?
     @Flag(help: "Request authorisation from the debtor's bank.") var authorise = false
@@ -89,6 +90,7 @@ struct PayCommand: PaymentRetry {
             kind: kind ?? (agreement == nil ? .gatewayPayment : .agreementDebit), amount: minorUnits,
             currency: currency, creditor: creditor)
         payment.agreement = agreement ?? 0
+        payment.debtorAccount = try account?.token(at: debtor, in: workspace) ?? 0
         if let card {
             let reader = try options.regulator()
             defer { reader.close() }
@@ -124,6 +126,7 @@ struct PayCommand: PaymentRetry {
         if let card, card.isCardNumber || !card.isAccountNumber {
             throw FlagError("--card: give the card network's token, as in tok_visitor, and never a card number")
         }
+        if card != nil, account != nil { throw FlagError("give --card or --account, not both") }
         if card != nil, authoriseCreditor {
             throw FlagError("the issuer authorises --card: leave out --authorise-creditor")
         }

@@ -12,7 +12,8 @@ struct RefundCommand: PaymentRetry {
         discussion: """
             The creditor submits the refund. The refunds of a payment never exceed its amount. They are possible for \
             \(Limits.refundDays) business days. The cluster itself may keep the payment for a shorter time. Then it \
-            cannot check the payment: say what it was, with --payee and --paid.
+            cannot check the payment: say what it was, with --payee and --paid. Such a refund is marked as unverified, \
+            and passes no block.
 
             Exit codes: 0 accepted, 1 rejected or refused, 2 unknown. After 2 or Ctrl-C, run the command again with \
             --id and the id that it has shown. So the money is refunded only once.
@@ -57,7 +58,8 @@ struct RefundCommand: PaymentRetry {
         let client = try options.client(of: payee)
         defer { client.close() }
         let refundID = try await workspace.query { try await client.id(given: id, debtor: payee, instructing: payee) }
-        let refund = Instruction.refund(amount, of: original, id: refundID)
+        var refund = Instruction.refund(amount, of: original, id: refundID)
+        refund.isUnverifiedRefund = paid != nil
         let plan = await "refunding \(refund.money), \(options.route(from: payee, to: refund.creditor))"
         let report = try await options.payOnce(refund, plan, with: client, isRepeated: isRepeated, wait: .zero)
         if report.outcome == .refundExceeded {
@@ -104,6 +106,8 @@ struct RefundCommand: PaymentRetry {
         guard let original = found.instruction, original.kind?.isPayment == true, original.amount > 0 else {
             throw LaunchError.failed("nobody was paid with \(payment), so there is nothing to refund")
         }
+        // A refund passes blocks. So the refund of a refund could take money out of a blocked account.
+        if original.kind == .refund { throw LaunchError.failed("\(payment) is a refund itself: make a new payment") }
         return original
     }
 

@@ -43,6 +43,13 @@ extension Instruction {
         return record
     }
 
+    /// Marks a refund whose sender has not seen the original. Blocks stop it like any other payment. The mark is a
+    /// ``purpose`` that is no merchant category.
+    public var isUnverifiedRefund: Bool {
+        get { kind == .refund && purpose == .max }
+        set { purpose = newValue ? .max : 0 }
+    }
+
     /// What this record refunds. `nil` = it is not a refund.
     public var refund: Refund? {
         kind == .refund ? Refund(original: relatedID, originalAmount: self[Refund.originalAmountField]) : nil

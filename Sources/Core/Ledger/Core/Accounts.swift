@@ -23,6 +23,7 @@ struct Account: BitwiseCopyable {
     var isInDefault: Bool
     /// In units of 100 ms.
     var responseTimeout: UInt16
+    var hasStandIn = false
     /// The row in `AccountTable.funds`; −1 = the participant belongs to another shard.
     var fundsRow: Int32
     var netDebitCap: UInt64
@@ -40,7 +41,8 @@ struct Account: BitwiseCopyable {
     var participant: Participant {
         Participant(
             id: ParticipantID(id), kind: ParticipantKind(rawValue: kind)!, status: ParticipantStatus(rawValue: status)!,
-            currency: currency, netDebitCap: netDebitCap, responseTimeout: responseTimeout, isInDefault: isInDefault)
+            currency: currency, netDebitCap: netDebitCap, responseTimeout: responseTimeout, isInDefault: isInDefault,
+            hasStandIn: hasStandIn)
     }
 
     /// Sets what the participant may do, from its kind, its status and its default.
@@ -88,6 +90,7 @@ final class AccountTable {
         account.kind = participant.kind.rawValue
         account.status = participant.status.rawValue
         account.isInDefault = participant.isInDefault
+        account.hasStandIn = participant.hasStandIn
         account.netDebitCap = participant.netDebitCap
         account.responseTimeout = participant.responseTimeout
         account.version = one.version.rawValue

@@ -91,14 +91,13 @@ struct RecordContext {
         let currency = record.currency
         if debtor.pointee.currency != currency || creditor.pointee.currency != currency { return .currencyNotAccepted }
         // This comes before the limits, whose outcomes advise the payer to try another way.
-        if let blocks, blocks.takeUnretainedValue().stops(record) { return .blockedByAuthority }
+        if let refusal = blocks?.takeUnretainedValue().refusal(of: record) { return refusal }
 
         if instructingSlot != debtorSlot {
             let permission = payment.permission
             if amount > permissions[permission].maximumAmount { return .permissionLimitExceeded }
-            if amount > permissions[permission].floorLimit, record.authorisedBy != .debtor {
-                return .authorisationRequired
-            }
+            let floorLimit = permissions[permission].floorLimit(withStandIn: debtor.pointee.hasStandIn)
+            if amount > floorLimit, record.authorisedBy != .debtor { return .authorisationRequired }
             let cap = permissions[permission].dailyCap
             if cap != 0 {
                 let used = day.pointee.caps.used(holder: permission, debtor: debtorSlot)

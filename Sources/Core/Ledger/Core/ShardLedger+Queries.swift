@@ -103,6 +103,7 @@ extension ShardLedger {
             reserved: slot.map { Int128(accounts.parties[$0].reserved) } ?? 0, available: account.available,
             rows: rows)
         reply.isInDefault = account.isInDefault
+        reply.hasStandIn = account.hasStandIn
         return reply
     }
 

@@ -36,6 +36,8 @@ final class BlockTable {
     private(set) var rows: [AccountBlock] = []
     /// Clients choose tokens, but the standard library hashes them with a random key. Nothing depends on the order.
     private var numbers: [Key: Int] = [:]
+    /// How many accounts of each participant may not pay, and may not be paid.
+    private var stopped: [ParticipantID: (payers: Int, payees: Int)] = [:]
 
     /// Without empty rows.
     var count: Int { numbers.count }
@@ -50,10 +52,17 @@ final class BlockTable {
         if let earlier = numbers[row.block.key] { empty(earlier) }
         rows[row.number] = row.block
         numbers[row.block.key] = row.number
+        count(row.block, by: 1)
+    }
+
+    private func count(_ block: AccountBlock, by change: Int) {
+        if block.scope.stopsPaying { stopped[block.participant, default: (0, 0)].payers += change }
+        if block.scope.stopsReceiving { stopped[block.participant, default: (0, 0)].payees += change }
     }
 
     private func empty(_ number: Int) {
         if rows[number].scope != .lifted { numbers[rows[number].key] = nil }
+        count(rows[number], by: -1)
         rows[number] = .blank
     }
 
@@ -61,16 +70,22 @@ final class BlockTable {
         numbers[Key(participant: participant, account: account)].map { rows[$0].scope } ?? .lifted
     }
 
-    /// Whether a block stops this payment.
+    /// Why the blocks stop this payment; `nil` = they do not.
     @inline(never)
-    func stops(_ record: RecordView) -> Bool {
+    func refusal(of record: RecordView) -> Outcome? {
         let payment = record.instruction
-        guard scope(payment.id.debtor, payment.debtorAccount).stopsPaying || stopsPayee(of: payment) else {
-            return false
+        let isExempt = payment.kind == .refund && !payment.isUnverifiedRefund
+        if scope(payment.id.debtor, payment.debtorAccount).stopsPaying || stopsPayee(of: payment) {
+            (isExempt ? RareEvent.refundPassedBlock : .paymentBlocked).happened()
+            return isExempt ? nil : .blockedByAuthority
         }
-        let isRefund = payment.kind == .refund
-        (isRefund ? RareEvent.refundPassedBlock : .paymentBlocked).happened()
-        return !isRefund
+        return !isExempt && mayHideBlockedAccount(payment) ? .accountMissing : nil
+    }
+
+    /// The bank that gets a refund finds the account by the original. So a refund can reach a payee without its token.
+    private func mayHideBlockedAccount(_ payment: Instruction) -> Bool {
+        if payment.debtorAccount == 0, stopped[payment.id.debtor]?.payers ?? 0 > 0 { return true }
+        return payment.kind == .refund && payment.creditorAccount == 0 && stopped[payment.creditor]?.payees ?? 0 > 0
     }
 
     private func stopsPayee(of payment: Instruction) -> Bool {

@@ -87,13 +87,18 @@ extension DirectoryLedger {
         return DirectoryChangeReply(version: version)
     }
 
-    /// The record that a valid change leaves. Only `defaulted` says whether a participant is in default, so
-    /// that an old copy of the directory cannot end a default.
+    /// The record that a valid change leaves. Default and stand-in have changes of their own, so that an old copy of
+    /// the directory cannot end them.
     private func resolved(_ change: DirectoryChange) -> DirectoryChange {
         switch change {
         case .participant(var new):
             new.isInDefault = participant(new.id)?.record.isInDefault ?? false
+            new.hasStandIn = participant(new.id)?.record.hasStandIn ?? false
             return .participant(new)
+        case .standIn(let id, let hasStandIn):
+            var known = participant(id)!.record
+            known.hasStandIn = hasStandIn
+            return .participant(known)
         case .defaulted(let id, let isInDefault):
             var known = participant(id)!.record
             known.isInDefault = isInDefault
@@ -119,7 +124,7 @@ extension DirectoryLedger {
         case .block(let block): store(block, version)
         // Every page of changes contains the calendar, so the history does not need it.
         case .calendar(let overrides): calendar.overrides = overrides
-        case .merchant, .defaulted, .profile: preconditionFailure("this change is no record with a version")
+        case .merchant, .defaulted, .standIn, .profile: preconditionFailure("this change is no record with a version")
         }
     }
 
@@ -173,7 +178,7 @@ extension DirectoryLedger {
         case .merchant(let merchant):
             if let error = error(in: merchant, new) { return error }
             if !merchants.contains(merchant.id) { new.merchants.insert(merchant.id) }
-        case .defaulted(let id, _): if known(id, new) == nil { return .unknownDebtor }
+        case .defaulted(let id, _), .standIn(let id, _): if known(id, new) == nil { return .unknownDebtor }
         case .profile(let profile): return add(profile, to: &new)
         case .block(let block): return add(block, to: &new)
         }

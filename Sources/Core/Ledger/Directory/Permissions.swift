@@ -23,6 +23,10 @@ struct PermissionRow: BitwiseCopyable {
         version = one.version.rawValue
     }
 
+    /// The largest debit without the authorisation of this debtor: see `Participant.hasStandIn`.
+    @inline(__always)
+    func floorLimit(withStandIn: Bool) -> UInt64 { withStandIn && (key.scope != 0 || dailyCap == 0) ? 0 : floorLimit }
+
     var permission: Permission {
         Permission(
             instructing: ParticipantID(key.instructing),

@@ -126,6 +126,9 @@ package struct Recall {
         for (id, one) in participants.sorted(by: { $0.key < $1.key })
         where one.version > kept || directory.participant(id) == nil {
             changes += [.participant(one.record), .defaulted(id, one.record.isInDefault)]
+            if one.record.hasStandIn != (directory.participant(id)?.record.hasStandIn ?? false) {
+                changes.append(.standIn(id, one.record.hasStandIn))
+            }
         }
         for (key, one) in permissions.sorted(by: { $0.key < $1.key })
         where one.version > kept || directory.permissionPositions[key] == nil {

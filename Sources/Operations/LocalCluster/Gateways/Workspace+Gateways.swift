@@ -1,6 +1,7 @@
 import Glibc
 import SuanpanClearingModel
 import SuanpanConfiguration
+import SuanpanTLS
 import Synchronization
 
 /// `gateway.yaml`, and the data of the gateways.
@@ -11,6 +12,33 @@ extension Workspace {
     /// All gateways of this machine share it, unless they use PostgreSQL.
     package var messageDirectory: String { "\(gatewayDirectory)/messages" }
     package func inbox(ofGateway number: Int) -> String { "\(gatewayDirectory)/inbox-\(number).sqlite" }
+
+    /// Reads the credentials of a gateway or a card link, and keeps a copy of their revocation lists. So an older list
+    /// is refused after a restart too.
+    ///
+    /// - Parameter process: names the copy. The copies of all processes of this workspace count.
+    package func credentials(_ name: String, of process: String) throws -> TLSCredentials {
+        let own = "\(gatewayDirectory)/last-revoked-\(process).pem"
+        // The copies come first: another process may keep a newer list at any moment.
+        let copies = try (FileStore.names(gatewayDirectory) ?? [])
+            .filter { $0.hasPrefix("last-revoked-") && $0.hasSuffix(".pem") }.map { "\(gatewayDirectory)/\($0)" }
+            .map { (path: $0, lists: try FileStore.bytes($0)) }
+        let credentials = try certificates.credentials(name)
+        for copy in copies where copy.lists != credentials.revokedPEM {
+            do { try Trust(credentials).requireRevocations(of: copy.lists) } catch {
+                throw LaunchError.configuration(
+                    "\(certificates.directory)/revoked.pem: \(error). A newer list is \(copy.path)")
+            }
+        }
+        if let lists = credentials.revokedPEM, !copies.contains(where: { $0.lists == lists }),
+            (try? Trust(credentials))?.revokesAny == true
+        {
+            // A full disk must not delay a revocation. The next call tries again.
+            try? FileStore.makeDirectory(gatewayDirectory, mode: 0o700)
+            try? FileStore.replace(own, with: lists)
+        }
+        return credentials
+    }
 
     /// Where a path of `gateway.yaml` leads.
     package func path(_ path: String) -> String { path.hasPrefix("/") ? path : "\(root)/\(path)" }

@@ -62,6 +62,9 @@ extension Workspace {
             let banks = Population.gatewayBanks(beside: state.participants, caps: caps)
             changes += banks.participants.map { .participant($0) } + banks.profiles.map { .profile($0) }
             changes += state.foreign?.changes(gatewayBanks: banks.participants.map(\.id), caps: caps) ?? []
+            let known = Set((population.participants + banks.participants).map(\.id) + (state.foreign?.ids ?? []))
+            let covered = try gatewayFile().participants.filter { $0.standsIn && known.contains($0.id) }
+            changes += covered.map { .standIn($0.id, true) }
         }
         let version = try await change(changes)
         try update { $0.isImported = true }

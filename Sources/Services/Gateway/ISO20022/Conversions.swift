@@ -47,6 +47,12 @@ extension MessageError {
     init(_ problem: Problem) { self.init(code: problem.code.rawValue, problem.detail) }
 }
 
+extension TransactionStatus {
+    init(_ payment: PaymentView) {
+        self.init(payment.record, payment.decision, declineReason: payment.declineReason)
+    }
+}
+
 extension HTTPResponse {
     /// The same status and headers with another body.
     func with(xml: String) -> HTTPResponse {
@@ -66,11 +72,19 @@ extension Array where Element: Sendable {
     func concurrentMap<Value: Sendable>(
         _ transform: @escaping @Sendable (Element) async throws -> Value
     ) async throws -> [Value] {
+        try await concurrentResults(transform).map { try $0.get() }
+    }
+
+    /// Returns the results in the order of the elements.
+    func concurrentResults<Value: Sendable>(
+        _ transform: @escaping @Sendable (Element) async throws -> Value
+    ) async -> [Result<Value, any Error>] {
+        if isEmpty { return [] }
         let results = await withTaskGroup(of: (Int, Result<Value, any Error>).self) { group in
             var results: [(Int, Result<Value, any Error>)] = []
             for (index, element) in enumerated() {
-                // One message must not fill the store's queue for all callers.
-                if index >= 16, let result = await group.next() { results.append(result) }
+                // One message must not fill the connections to the nodes, which all callers share.
+                if index >= 64, let result = await group.next() { results.append(result) }
                 group.addTask {
                     do { return (index, .success(try await transform(element))) } catch {
                         return (index, .failure(error))
@@ -79,6 +93,6 @@ extension Array where Element: Sendable {
             }
             return await group.reduce(into: results) { $0.append($1) }
         }
-        return try results.sorted { $0.0 < $1.0 }.map { try $0.1.get() }
+        return results.sorted { $0.0 < $1.0 }.map(\.1)
     }
 }

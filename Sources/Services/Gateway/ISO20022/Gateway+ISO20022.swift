@@ -10,6 +10,7 @@ extension Gateway {
     static let iso20022Route = "POST /v1/iso20022"
 
     func iso20022(_ call: Call) async -> HTTPResponse {
+        var call = call
         var message: InboundMessage?
         var (reply, response): (OutboundMessage, HTTPResponse)
         do {
@@ -18,9 +19,13 @@ extension Gateway {
             }
             let (inbound, wait) = (try InboundMessage(Array(call.request.body.readableBytesView)), try call.wait())
             message = inbound
+            let content = try inbound.content(schemas: schemas)
+            call.lookUpsOfTransaction = max(50, Self.mostCandidates / content.count)
+            try admit(content.count, for: call)
+            defer { transactions.withLock { $0.release(content.count, of: call.holder) } }
             let statuses =
-                switch try inbound.content(schemas: schemas) {
-                case .transfers(let transfers): try await pay(transfers, call, wait: wait)
+                switch content {
+                case .transfers(let transfers): try await pay(transfers, in: inbound.id ?? "", call, wait: wait)
                 case .returns(let returns): try await refund(returns, call, wait: wait)
                 case .statuses(let enquiries): try await respond(to: enquiries, call, wait: wait)
                 }
@@ -39,21 +44,39 @@ extension Gateway {
         return response.with(xml: reply.envelope(from: Agent(name: "Suanpan"), to: receiver))
     }
 
+    /// Inlined into an async function, a typed `throws` crashes the optimiser of Swift 6.3.
+    @inline(never)
+    private func admit(_ count: Int, for call: Call) throws {
+        try transactions.withLock { try $0.take(count, for: call.holder) }
+    }
+
     // MARK: - pacs.008 and pacs.004
 
-    private func pay(_ transfers: [CreditTransfer], _ call: Call, wait: Duration) async throws -> [TransactionStatus] {
+    private func pay(_ transfers: [CreditTransfer], in messageID: String, _ call: Call, wait: Duration) async throws
+        -> [TransactionStatus]
+    {
         let agents = try await agentCache.agents(of: self) { agents in
             transfers.allSatisfy { transfer in
                 [transfer.sender, transfer.receiver].allSatisfy { !agents.participants($0).isEmpty }
             }
         }
-        let submissions = try transfers.map { try submission($0, call, agents) }
+        // The creditor gets all requests of a message at once, and needs time for each. A retry may have another timeout.
+        let timeout = Duration.milliseconds(30 * transfers.count)
+        let submissions = try transfers.map { try submission($0, timeout: timeout, call, agents) }
         try Self.requireDistinct(submissions, paths: transfers.map(\.path))
-        try await storeAliases(of: Array(zip(transfers, submissions)))
-        return try await statuses(of: submissions, transfers.map(\.identification), wait: wait)
+        for (transfer, id) in zip(transfers, submissions.map(\.record.id)) {
+            // The check must not hide the outcome of an id that is decided.
+            if let error = transfer.wrongIBAN, try await call.member(id.debtor).client.payment(id) == nil {
+                throw error
+            }
+        }
+        let names = zip(transfers, submissions).map { SenderNames($1.record.id.debtor).all(of: $0, in: messageID) }
+        return try await statuses(of: bound(submissions, to: names), transfers.map(\.identification), wait: wait)
     }
 
-    private func submission(_ transfer: CreditTransfer, _ call: Call, _ agents: AgentDirectory) throws -> Submission {
+    private func submission(_ transfer: CreditTransfer, timeout: Duration, _ call: Call, _ agents: AgentDirectory)
+        throws -> Submission
+    {
         let (amount, path) = (transfer.amount, transfer.path)
         let senders = try call.senders(transfer.sender, in: amount.currency, agents, at: path)
         let receivers = agents.participants(transfer.receiver, in: amount.currency)
@@ -73,26 +96,26 @@ extension Gateway {
         var record = Instruction(
             id: id.transaction, kind: .payout, amount: amount.units, currency: amount.currency.number,
             creditor: receivers.first ?? .none)
-        record.requestAuthorisation(by: .creditor)
+        record.requestAuthorisation(by: .creditor, timeout: timeout)
         var message = Message(
             id: id, amount: amount.units, currency: amount.currency, debtor: try party(transfer.debtor, "Dbtr"),
             creditor: try party(transfer.creditor, "Cdtr"), text: TextForm.remittance.cleaned(transfer.text))
         message.iso20022 = try transfer.canonical()
-        return try Submission(record, message, key: key)
+        let alias = transfer.identification.uetr == nil ? nil : transfer.identification.transaction
+        return try Submission(record, message, key: key, alias: alias)
     }
 
     private func refund(_ returns: [PaymentReturn], _ call: Call, wait: Duration) async throws -> [TransactionStatus] {
         let submissions = try await returns.concurrentMap { try await self.submission($0, call) }
         try Self.requireDistinct(submissions, paths: returns.map(\.original.path))
         let references = returns.map { Identification(transaction: $0.reference) }
-        return try await statuses(of: submissions, references, wait: wait)
+        let names = submissions.map { [SenderNames($0.record.id.debtor).name(ofReturn: $0)] }
+        return try await statuses(of: bound(submissions, to: names), references, wait: wait)
     }
 
     private func submission(_ refund: PaymentReturn, _ call: Call) async throws -> Submission {
         let (amount, path) = (refund.amount, refund.original.path)
-        let original = try await find(refund.original, call) { payment, party in
-            payment.status == .accepted && payment.record.creditor == party && payment.record.amount > 0
-        }
+        let original = try await original(of: refund, call)
         if let receiver = refund.original.receiver {
             let payer = original.record.id.debtor
             guard
@@ -121,13 +144,16 @@ extension Gateway {
     private func statuses(
         of submissions: [Submission], _ references: [Identification], wait: Duration
     ) async throws -> [TransactionStatus] {
-        let repeated = try await repeats(among: submissions)
-        var fresh = await submit(submissions.filter { repeated[$0.record.id] == nil }, wait: wait)[...]
+        var results = await submit(submissions, wait: wait)[...]
         var undecided: [Problem] = []
         let statuses = zip(submissions, references).map { submission, identification in
             var status: TransactionStatus
-            switch repeated[submission.record.id].map({ .failure($0) }) ?? fresh.removeFirst() {
-            case .success(let payment): status = TransactionStatus(payment.record.id, payment.decision)
+            switch results.removeFirst() {
+            case let result where submission.objection != nil && (try? result.get())?.status != .accepted:
+                // Another id has its reference, and may be paid. So even a rejection of this id is no RJCT.
+                status = TransactionStatus(
+                    .pending, because: MessageError(.duplicate, submission.objection?.detail ?? ""))
+            case .success(let payment): status = TransactionStatus(payment)
             case .failure(let problem) where problem.code == .idConflict:
                 // A bank takes RJCT for the status of the UETR, whichever of its transactions the ledger has.
                 // A return is never the retry of a payment, though both may have the same reference.
@@ -148,31 +174,6 @@ extension Gateway {
         return statuses
     }
 
-    /// Finds the transactions that were sent under another date, and are not rejected: a bank may give an unanswered
-    /// one a new date after midnight. A TxId may begin anew each day, so only a UETR counts, or a RtrId with its
-    /// original.
-    private func repeats(among submissions: [Submission]) async throws -> [TransactionID: Problem] {
-        var repeated: [TransactionID: Problem] = [:]
-        let unique = submissions.filter { $0.record.kind == .refund || Identification.isUETR($0.id.reference) }
-        for (sender, own) in Dictionary(grouping: unique, by: \.record.id.debtor) {
-            let lines = try await inbox.lines(of: sender, sequences: own.map(\.record.id.sequence))
-            let bySequence = Dictionary(
-                grouping: lines.filter { $0.payment.id.debtor == sender }, by: \.payment.id.sequence)
-            for record in own.map(\.record) {
-                let tries = bySequence[record.id.sequence] ?? []
-                let rejected = Set(
-                    tries.filter { $0.decision.isFinal && $0.decision.outcome != .accepted }.map(\.payment.id))
-                let open = tries.map(\.payment).first {
-                    !rejected.contains($0.id) && $0.reference == record.reference && $0.relatedID == record.relatedID
-                }
-                guard let open, !tries.contains(where: { $0.payment.id == record.id }) else { continue }
-                repeated[record.id] = Problem(
-                    .idConflict, "it was sent with the date \(open.id.day.compactText) before: send it with that date")
-            }
-        }
-        return repeated
-    }
-
     // MARK: - pacs.002 and pacs.028
 
     private func respond(to enquiries: [StatusEnquiry], _ call: Call, wait: Duration) async throws
@@ -186,20 +187,14 @@ extension Gateway {
     private func status(_ enquiry: StatusEnquiry, _ call: Call, _ wait: Duration) async -> TransactionStatus {
         var status: TransactionStatus
         do {
-            var payment = try await find(enquiry.original, call) { payment, party in
-                let (record, stated) = (payment.record, enquiry.original)
-                guard enquiry.isQuery else { return record.authorisedBy == .creditor && record.creditor == party }
-                // A bank whose own payment was lost must not get the status of another bank's with the same TxId.
-                return record.id.instructing == party || stated.payment != nil || stated.identification.uetr != nil
-                    || stated.identification.transaction == record.id.clearingReference
-            }
+            var payment = try await original(of: enquiry, call)
             switch enquiry.response {
             case .approved: payment = try await respond(.approved(agreement: nil), to: payment, of: call, wait: wait)
-            case .declined(let reason):
-                payment = try await respond(.declined(reason), to: payment, of: call, wait: wait)
+            case .declined(let outcome, let reason):
+                payment = try await respond(.declined(outcome, reason), to: payment, of: call, wait: wait)
             case nil: break
             }
-            status = TransactionStatus(payment.record.id, payment.decision)
+            status = TransactionStatus(payment)
         } catch {
             status = TransactionStatus(.pending, because: error as? MessageError ?? MessageError(Problem(error)))
         }

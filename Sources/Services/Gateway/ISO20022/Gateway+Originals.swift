@@ -1,44 +1,103 @@
 import SuanpanClearingModel
 import SuanpanClient
-import SuanpanDigests
 import SuanpanGatewayModel
 import SuanpanGatewayStore
 import SuanpanISO20022
 
 /// Finds the payment that a pacs.002, pacs.004 or pacs.028 means. They seldom have its agents and its date.
+///
+/// A payer chooses all references but the MsgId of the gateway, and may copy those of another bank. So only payments
+/// count that the ledger has shown to the caller, and of them only those that the message can mean.
 extension Gateway {
-    private static let mostCandidates = 40
+    /// So many payments are looked up for one transaction. With more, the caller must say more about the original.
+    static let mostCandidates = 1_000
+    /// For so many milliseconds after a request, a response may mean it: twice the longest authorisation timeout.
+    private static let responseSpan: UInt64 = 1_200_000
 
-    /// - Parameter qualifies: whether a party may mean this payment.
-    /// - Throws: `MessageError` unless exactly one of the caller's payments fits.
-    func find(
-        _ reference: OriginalReference, _ call: Call, qualifies: (PaymentView, ParticipantID) -> Bool
-    ) async throws -> PaymentView {
-        let parties = try await senders(of: reference, call)
-        let ambiguous = MessageError(
-            .ambiguousOriginal, "several of your payments fit: give the OrgnlMsgId that you got, or the date",
-            at: reference.path)
+    /// - Throws: `MessageError` unless exactly one of the caller's payments fits. So does the next function.
+    func original(of enquiry: StatusEnquiry, _ call: Call) async throws -> PaymentView {
+        let stated = enquiry.original
+        let days = today.before(2)...messageDays.upperBound
+        var found = try await payments(fitting: stated, call, days: days, mayBeOwn: enquiry.isQuery) { record, party in
+            guard enquiry.isQuery else { return record.authorisedBy == .creditor && record.creditor == party }
+            // A bank whose own payment was lost must not get the status of another bank's with the same TxId.
+            return record.id.instructing == party || stated.payment != nil || stated.identification.uetr != nil
+                || stated.identification.transaction == record.id.clearingReference
+        }
+        if enquiry.isQuery {
+            // A sender may try a rejected UETR again on another date. Then its last try counts.
+            if stated.identification.uetr != nil, Set(found.map(\.record.id.instructing)).count == 1 {
+                found.prefer { $0.status != .rejected }
+            }
+        } else {
+            // A response may come late, or twice. So it can mean any recent request, however that has ended: a guess
+            // could decide another payment, or reply ACSP for one that has failed.
+            let since = Clocks.wall().milliseconds - Self.responseSpan
+            let recent = found.filter { !$0.isFinal || $0.decision?.ledgerTime.milliseconds ?? 0 > since }
+            let mayBeOld = stated.payment != nil || stated.day != nil || stated.identification.uetr != nil
+            if !recent.isEmpty || !mayBeOld { found = recent }
+        }
+        let payment = try Self.only(found, stated)
+        return await described(payment, for: call.parties.first(where: payment.isVisible) ?? .none)
+    }
+
+    func original(of refund: PaymentReturn, _ call: Call) async throws -> PaymentView {
+        var found = try await payments(fitting: refund.original, call, days: messageDays, mayBeOwn: false) {
+            record, party in
+            // A refund passes blocks. So the refund of a refund could take money out of a blocked account.
+            record.creditor == party && record.amount > 0 && record.kind != .refund
+        }
+        found.removeAll { $0.status != .accepted }
+        found.prefer { $0.record.amount >= refund.amount.units }
+        // A retry means what its first try has meant, whatever has come since.
+        for payee in Set(found.map(\.record.creditor)) where found.count > 1 {
+            let id = PaymentID(sender: payee, day: refund.day, isoReference: refund.reference).transaction
+            let first = try await call.member(payee).client.payment(id)?.instruction
+            found.prefer { $0.record.id == first?.refund?.original }
+        }
+        return try Self.only(found, refund.original)
+    }
+
+    private static func only(_ found: [PaymentView], _ reference: OriginalReference) throws -> PaymentView {
+        guard found.count <= 1 else { throw reference.ambiguity }
+        guard let payment = found.first else {
+            throw MessageError(.originalUnknown, "no payment of yours is known that fits", at: reference.path)
+        }
+        return payment
+    }
+
+    /// - Parameters:
+    ///   - days: where to look for the TxId of a transfer to the caller that has a UETR too, unless a date is stated.
+    ///   - mayBeOwn: whether the caller may mean a payment that it has sent. Then such a one comes before all others.
+    ///   - qualifies: whether a party may mean this payment.
+    private func payments(
+        fitting reference: OriginalReference, _ call: Call, days: ClosedRange<BusinessDay>, mayBeOwn: Bool,
+        qualifies: (Instruction, ParticipantID) -> Bool
+    ) async throws -> [PaymentView] {
         // An agent that is no participant may be the network itself.
         var others: Set<ParticipantID> = []
         if let receiver = reference.receiver { others = try await agentCache.agents(of: self).participants(receiver) }
         var found: [TransactionID: PaymentView] = [:]
-        for party in parties {
-            // Only the MsgId spares the search. The payer chooses all other references, and may copy another payment's.
-            var ids = Set([reference.payment].compactMap { $0 })
-            if ids.isEmpty { ids = try await candidates(for: reference, of: party) }
-            guard ids.count <= Self.mostCandidates else { throw ambiguous }
+        for party in try await senders(of: reference, call) {
+            var ids = try await candidates(
+                for: reference, of: party, paidBy: others, on: reference.day.map { $0...$0 } ?? days, mayBeOwn: mayBeOwn
+            )
+            ids.removeAll { reference.day ?? $0.day != $0.day }
+            if mayBeOwn { ids.prefer { $0.instructing == party } }
+            ids.removeAll { $0.debtor != party && !others.isEmpty && !others.contains($0.debtor) }
+            guard ids.count <= call.lookUpsOfTransaction else { throw reference.ambiguity }
             for id in ids {
                 guard let payment = try await payment(id, of: party, with: call.member(party).client) else { continue }
                 let other = party == id.debtor ? payment.record.creditor : id.debtor
                 guard others.isEmpty || others.contains(other) || other == .none else { continue }
-                if qualifies(payment, party), reference.fits(payment) { found[id] = payment }
+                guard qualifies(payment.record, party), reference.fits(payment), let decision = payment.decision else {
+                    continue
+                }
+                // A thousand messages would take much memory, and the reply needs none.
+                found[id] = PaymentView(payment.record, decision, withoutMessage: payment.id)
             }
         }
-        guard found.count <= 1 else { throw ambiguous }
-        guard let payment = found.values.first else {
-            throw MessageError(.originalUnknown, "no payment of yours is known that fits", at: reference.path)
-        }
-        return payment
+        return Array(found.values)
     }
 
     /// The caller's participants among whose payments the original is.
@@ -59,49 +118,44 @@ extension Gateway {
         do {
             return try await payment(PaymentID(id), seenBy: [party], with: [client])
         } catch let error where [.notFound, .expired].contains(Problem(error).code) {
-            let lines = try await inbox.lines(of: party, sequences: [id.sequence])
-            return try await views(of: lines.filter { $0.payment.id == id && $0.decision.isFinal }).first
+            let lines = try await inbox.lines(of: party, sequences: [id.sequence]).filter { $0.payment.id == id }
+            guard var line = lines.first(where: \.decision.isFinal) ?? lines.first else { return nil }
+            // The sender has cancelled this request. Its creditor is not told so, and may still respond to it.
+            if !line.decision.isFinal { line.decision.outcomeCode = Outcome.notReserved.rawValue }
+            return try await views(of: [line]).first
         }
     }
 
-    /// The ids of the party's payments that may have one of the references.
-    private func candidates(
-        for reference: OriginalReference, of party: ParticipantID
-    ) async throws -> Set<TransactionID> {
-        let stated = reference.identification
-        let sequences = [stated.uetr, stated.transaction].compactMap { $0.map(Self.sequence) }
-        if sequences.isEmpty { return [] }
-        let days = reference.day.map { $0...$0 } ?? messageDays
-        var ids = try await inbox.lines(of: party, sequences: sequences).map(\.payment.id)
-        ids += [stated.transaction.flatMap { TransactionID(clearingReference: $0) }].compactMap { $0 }
-        // The store has what the party has sent, even before its outcome.
-        ids += try await messages.keys(debtor: party, instructing: party, days: days, sequences: sequences).map(\.id)
-        if stated.uetr == nil {
-            let aliases = try await messages.keys(debtor: party, instructing: .none, days: days, sequences: sequences)
-            ids += try await messages.get(aliases).compactMap { row in
-                row.flatMap { TransactionID(String(decoding: $0, as: UTF8.self)) }
-            }
-        }
-        return Set(ids.filter { days.contains($0.day) })
-    }
-
-    /// Lets both parties find a payment by its TxId, if its id is made of its UETR.
+    /// The ids of the party's payments that may have the reference.
     ///
-    /// An alias is a row of the store under an id that no payment has: the party, no instructing participant, the day,
-    /// and the TxId's sequence. Its body is the payment's id.
-    func storeAliases(of transfers: [(CreditTransfer, Submission)]) async throws {
-        let days = messageDays
-        var rows: [MessageStore.Row] = []
-        for (transfer, submission) in transfers where transfer.identification.uetr != nil && days.contains(transfer.day)
-        {
-            guard let sequence = transfer.identification.transaction.map(Self.sequence) else { continue }
-            let (record, body) = (submission.record, Array("\(submission.record.id)".utf8))
-            for party in [record.id.debtor, record.creditor] where party != .none {
-                let alias = TransactionID(debtor: party, instructing: .none, day: transfer.day, sequence: sequence)
-                rows.append((MessageKey(id: alias, digest: Digest(of: body)), body))
+    /// - Parameter debtors: of the payments to the party; empty = any.
+    private func candidates(
+        for reference: OriginalReference, of party: ParticipantID, paidBy debtors: Set<ParticipantID>,
+        on days: ClosedRange<BusinessDay>, mayBeOwn: Bool
+    ) async throws -> [TransactionID] {
+        let stated = reference.identification
+        guard reference.payment == nil, let key = stated.key else { return reference.payment.map { [$0] } ?? [] }
+        let sequence = Self.sequence(of: key)
+        var ids = try await inbox.lines(of: party, sequences: [sequence]).map(\.payment.id)
+        ids += [stated.transaction.flatMap { TransactionID(clearingReference: $0) }].compactMap { $0 }
+        if mayBeOwn {
+            // The store has what the party has sent, even before its outcome.
+            let names = SenderNames(party)
+            let prefix = stated.uetr.map(names.name(ofUETR:)) ?? names.prefix(ofTxId: key, in: reference.messageID)
+            let own = try await messages.values(under: prefix, limit: Self.mostCandidates)
+            guard own.count < Self.mostCandidates else { throw reference.ambiguity }
+            ids += own.compactMap(TransactionID.init(value:))
+        } else if stated.uetr == nil {
+            for debtor in debtors.isEmpty ? [nil] : debtors.map(Optional.some) {
+                // A payment has two events: its reservation, and its end.
+                let limit = 2 * Self.mostCandidates
+                let lines = try await inbox.lines(
+                    of: party, alias: PaymentID.alias(key), days: days, debtor: debtor, limit: limit)
+                guard lines.count < limit else { throw reference.ambiguity }
+                ids += lines.map(\.payment.id)
             }
         }
-        try await messages.put(rows)
+        return Array(Set(ids))
     }
 
     private static func sequence(of reference: String) -> UInt64 {
@@ -109,7 +163,19 @@ extension Gateway {
     }
 }
 
+extension Array {
+    /// Keeps only the elements that pass the test, unless none does.
+    fileprivate mutating func prefer(_ isPreferred: (Element) -> Bool) {
+        if contains(where: isPreferred) { self = filter(isPreferred) }
+    }
+}
+
 extension OriginalReference {
+    fileprivate var ambiguity: MessageError {
+        let advice = "give the OrgnlMsgId that you got, or InstdAgt and the date"
+        return MessageError(.ambiguousOriginal, "several of your payments fit: \(advice)", at: path)
+    }
+
     /// Whether nothing that it states contradicts the payment.
     fileprivate func fits(_ payment: PaymentView) -> Bool {
         let (record, id) = (payment.record, payment.record.id)
@@ -120,12 +186,12 @@ extension OriginalReference {
         guard day ?? id.day == id.day else { return false }
         // The record of a cancelled id has no other field.
         if record.kind != .queryOrVoid {
-            let type: MessageType = record.kind == .refund ? .paymentReturn : .creditTransfer
+            let type = MessageType(of: record)
             guard record.kind?.isPayment == true, definition?.hasPrefix(type.name) ?? true,
                 amount.map({ $0.units == record.amount && $0.currency.number == record.currency }) ?? true
             else { return false }
         }
-        let own = ReportedPayment(payment)?.identification
+        let own = payment.reported?.identification
         if let stated = identification.endToEnd, stated != "NOTPROVIDED", record.kind != .refund, payment.message != nil
         {
             guard stated == own?.endToEnd.map({ String($0.prefix(35)) }) else { return false }

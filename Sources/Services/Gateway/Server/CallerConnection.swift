@@ -114,8 +114,10 @@ final class CallerConnection {
         case .success(let request):
             let loop = channel.eventLoop
             let bound = NIOLoopBound(self, eventLoop: loop)
-            open?.task = Task { [respond = listener.service.respond, authority] in
+            let lane = listener.lane(of: caller, isBulk: open?.isBulk == true)
+            open?.task = lane.start { [respond = listener.service.respond, authority] in
                 let response = await respond(request, authority)
+                if response.nextPart != nil { await connection.stream(response) }
                 loop.execute { bound.value.finished(response, on: connection) }
             }
             if listener.isStopping { drain() }
@@ -127,7 +129,7 @@ final class CallerConnection {
         guard http != nil, let open else { return release() }
         do {
             // A caller that reads nothing must not leave a thousand long responses here. It can repeat a read.
-            if open.isRead, response.bytes.count > listener.limits.http.bodyBytes {
+            if open.isRead, response.nextPart == nil, response.bytes.count > listener.limits.http.bodyBytes {
                 try take(min(response.bytes.count, listener.bytes.limit.each), of: listener.bytes)
             }
             send(response, on: connection)
@@ -141,7 +143,12 @@ final class CallerConnection {
         if let open, !open.isPoll, !open.isBulk {
             listener.latency.add(.init(nanoseconds: UInt64((NIODeadline.now() - open.start).nanoseconds)))
         }
-        connection.send(response)
+        guard response.nextPart == nil else { return connection.endStream() }
+        guard response.status == .tooManyRequests else {
+            return listener.pace(for: caller) { connection.send(response) }
+        }
+        // A refusal may cost a new handshake. A caller that ignores Retry-After must not keep the event loop busy so.
+        channel.eventLoop.scheduleTask(in: .seconds(1)) { connection.send(response) }
     }
 
     private func release() {

@@ -30,11 +30,12 @@ extension GatewayListener {
                 for quota in [listener.connections, listener.requests, listener.bulkRequests, listener.bytes] {
                     page.add(quota.fill, quota.name)
                 }
+                for (name, fill) in listener.service.fills() { page.add(fill, name) }
                 page.add(Double(listener.handshakeCount) / Double(listener.limits.handshakes), "handshakes")
             },
             Meter(
                 "suanpan_gateway_check_failing",
-                "1 while the gateway cannot use its store, cluster, certificates or rates.",
+                "1 while the gateway cannot use its store, cluster, certificates, rates or members.",
                 by: ["check"]
             ) { for (check, failure) in $0.checks { $1.add(failure == nil ? 0 : 1, "\(check)") } },
             Meter("suanpan_gateway_store_errors_total", "Failed operations of the message store.") {

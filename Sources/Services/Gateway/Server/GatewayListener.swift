@@ -1,3 +1,4 @@
+import DequeModule
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -31,15 +32,24 @@ final class GatewayListener {
     private(set) var isStopping = false
 
     private let log: Logger
+    private let loop: any EventLoop
     private var credentials: TLSCredentials
     private var all: [ObjectIdentifier: CallerConnection] = [:]
     /// By the caller's address, the oldest first.
     private var handshakes: [String: [CallerConnection]] = [:]
+    private var lanes: [Caller: (usual: Lane, bulk: Lane)] = [:]
+    /// The responses that wait for their turn. A caller is here while its responses are paced.
+    private var paced: [Caller: Deque<() -> Void>] = [:]
+    private var lastServed: Caller = nil
+    /// Until then, several callers count as active.
+    private var sharedUntil = NIODeadline.distantPast
     private var nextRefusalLine = NIODeadline.distantPast
 
     init(
-        service: GatewayService, limits: GatewayLimits, credentials: TLSCredentials, cluster: ClusterID, log: Logger
+        service: GatewayService, limits: GatewayLimits, credentials: TLSCredentials, cluster: ClusterID, log: Logger,
+        on loop: any EventLoop
     ) throws {
+        self.loop = loop
         (self.service, self.limits, self.credentials) = (service, limits, credentials)
         (self.cluster, self.log) = (cluster, log)
         tls = try TLSContext(role: .server, credentials: credentials)
@@ -62,6 +72,36 @@ final class GatewayListener {
         all[ObjectIdentifier(connection)] = connection
         handshakes[connection.host, default: []].append(connection)
         handshakeCount += 1
+    }
+
+    /// A caller has two lanes, so that its own statement or batch delays none of its authorisation responses.
+    func lane(of caller: Caller, isBulk: Bool) -> Lane {
+        // The tenants below 2³² are the senders of the requests to which the gateway responds itself.
+        let first = 1 << 32 + 2 * UInt64(lanes.count)
+        let pair = lanes[caller] ?? (Lane(tenant: first), Lane(tenant: first + 1))
+        lanes[caller] = pair
+        return isBulk ? pair.bulk : pair.usual
+    }
+
+    /// Sends a response. While several callers are active, each gets at most four a millisecond. A connection's next
+    /// request follows its response, so the hundreds of one caller cannot fill each iteration of the event loop.
+    func pace(for caller: Caller, _ send: @escaping () -> Void) {
+        let now = NIODeadline.now()
+        if caller != lastServed { sharedUntil = now + .seconds(1) }
+        lastServed = caller
+        if paced[caller]?.append(send) != nil { return }
+        guard now < sharedUntil else { return send() }
+        paced[caller] = [send]
+        sendPaced(of: caller)
+    }
+
+    private func sendPaced(of caller: Caller) {
+        guard paced[caller]?.isEmpty == false else { return paced[caller] = nil }
+        for _ in 1...4 {
+            let send = paced[caller]?.popFirst()
+            send?()
+        }
+        loop.assumeIsolated().scheduleTask(in: .milliseconds(1)) { self.sendPaced(of: caller) }
     }
 
     func endHandshake(of connection: CallerConnection) {

@@ -13,6 +13,8 @@ package final class GatewayServer: Sendable {
 
     /// How long a stop waits for open requests. Then it cancels them, and they respond with what they know.
     private static let grace = Duration.seconds(5)
+    /// Behind a slower store, authorisations time out. So the gateway is not healthy.
+    private static let slowestStore = Duration.seconds(2)
 
     private let service: GatewayService
     private let host, adminHost: String
@@ -53,7 +55,7 @@ package final class GatewayServer: Sendable {
         try first.check()
         let listener = try await loop.submit { [self] in
             let made = try GatewayListener(
-                service: service, limits: limits, credentials: first, cluster: cluster, log: log)
+                service: service, limits: limits, credentials: first, cluster: cluster, log: log, on: loop)
             return Listener(made, eventLoop: loop)
         }.get()
         let admin = try await loop.submit { [loop] in NIOLoopBound(Self.admin(of: listener.value), eventLoop: loop) }
@@ -64,7 +66,8 @@ package final class GatewayServer: Sendable {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.service.follow() }
             for check in GatewayService.Check.allCases {
-                await run(check, for: listener)
+                // The members may be thousands, and the start does not wait for them.
+                if check != .members { await run(check, for: listener) }
                 group.addTask {
                     while (try? await Task.sleep(for: .seconds(1))) != nil { await self.run(check, for: listener) }
                 }
@@ -113,8 +116,11 @@ package final class GatewayServer: Sendable {
         var failure: String?
         do {
             switch check {
-            case .store: try await service.checkStore()
+            case .store:
+                let time = try await ContinuousClock().measure { try await service.checkStore() }
+                if time > Self.slowestStore { failure = "a read has taken \(time.components.seconds) s" }
             case .cluster: try await service.checkCluster()
+            case .members: try await service.checkMembers()
             case .rates: try service.checkRates()
             case .certificates:
                 let files = try await NIOThreadPool.singleton.runIfActive(credentials)

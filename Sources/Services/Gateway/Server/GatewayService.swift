@@ -7,15 +7,18 @@ import SuanpanHTTP
 /// What a `GatewayServer` needs of a gateway. With the defaults, a test runs a server without cluster and store.
 package struct GatewayService: Sendable {
     /// What the server checks every second.
-    enum Check: CaseIterable { case store, cluster, certificates, rates }
+    enum Check: CaseIterable { case store, cluster, certificates, rates, members }
 
     package var respond: @Sendable (HTTPRequest, Authority) async -> HTTPResponse
     package var bodyLimit: @Sendable (HTTPRequestHead) -> Int = Gateway.bodyLimit
     package var checkStore: @Sendable () async throws -> Void = {}
     var checkCluster: @Sendable () async throws -> Void = {}
     var checkRates: @Sendable () throws -> Void = {}
+    var checkMembers: @Sendable () async throws -> Void = {}
     var follow: @Sendable () async -> Void = {}
     var storeErrors: @Sendable () -> Int = { 0 }
+    /// The utilisation of the limits that the routes keep themselves.
+    var fills: @Sendable () -> KeyValuePairs<String, Double> = { [:] }
     var inboxLag: @Sendable () -> Double = { 0 }
     /// `nil` = gateway.yaml has no FX provider.
     var provider: @Sendable () -> FXProvider.Status? = { nil }
@@ -27,7 +30,9 @@ package struct GatewayService: Sendable {
         checkStore = gateway.messages.check
         checkCluster = gateway.checkCluster
         checkRates = gateway.checkRates
+        checkMembers = gateway.checkStandIn
         follow = gateway.follow
+        fills = { ["event_pages": gateway.eventPages.fill, "transactions": gateway.transactions.withLock { $0.fill }] }
         inboxLag = { gateway.inboxLag }
         provider = { gateway.exchange == nil ? nil : gateway.provider.withLock { $0 } }
         storeErrors = { gateway.messages.errors }
@@ -37,6 +42,26 @@ package struct GatewayService: Sendable {
 extension Gateway {
     fileprivate func checkRates() throws {
         if let reason = exchange?.rates.refusal(at: Clocks.wall()) { throw Problem(.unavailable, reason) }
+    }
+
+    /// Somebody may have written `standIn` into gateway.yaml by hand. Then the ledger does not protect that bank.
+    fileprivate func checkStandIn() async throws {
+        let covered = members.filter(\.value.standsIn)
+        let known = protected.withLock { protected in
+            protected.formIntersection(covered.keys)
+            return protected
+        }
+        for (id, member) in covered where !known.contains(id) {
+            // The check of the cluster reports a shard that is down.
+            guard let position = try? await member.client.position(of: id) else { return }
+            guard position.status != nil else { continue }
+            guard position.hasStandIn else {
+                throw Problem(
+                    .unavailable, "the ledger lets institutions debit \(id): run 'suanpan gateway add \(id) --stand-in'"
+                )
+            }
+            protected.withLock { _ = $0.insert(id) }
+        }
     }
 
     fileprivate func checkCluster() async throws {

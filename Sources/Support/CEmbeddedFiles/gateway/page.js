@@ -33,16 +33,23 @@ function amount(units) {
   return `${value < 0 ? '−' : ''}${(size / scale).toLocaleString('en')}${fraction}`
 }
 const money = units => `${position.currency} ${amount(units)}`
+const decimal = units => amount(units).replaceAll(',', '')
+
+function minorUnits(text) {
+  const [, whole, fraction = ''] = text.trim().match(/^(\d+)(?:\.(\d+))?$/) ?? []
+  if (!whole || fraction.length > position.decimals) throw {detail: `give an amount as in ${decimal(5200)}`}
+  return `${BigInt(whole + fraction.padEnd(position.decimals, '0'))}`
+}
 const total = part => `${count(part.count, 'payment')}, ${money(part.amount)}`
 
 // Throws the gateway's problem details.
-async function request(path, body) {
-  const options = body && {method: 'POST', headers: {'Content-Type': 'text/csv'}, body}
+async function request(path, body, method = 'POST') {
+  const options = body && {method, body}
   const response = await fetch(`/v1/${path}`, options).catch(() => { throw {detail: 'the gateway does not reply'} })
   if (!response.ok) throw await response.json()
   return response
 }
-const json = async (path, body) => (await request(path, body)).json()
+const json = async (...parts) => (await request(...parts)).json()
 
 function save(name, content) {
   const href = URL.createObjectURL(new Blob([content], {type: 'text/csv'}))
@@ -56,7 +63,7 @@ const failure = problem => [note('bad', problem.detail ?? `${problem}`), remarks
 
 // Shows a card's work. Its inputs wait meanwhile, so that no late response replaces a newer one.
 async function work(card, text, task) {
-  const inputs = $(card).parentElement.querySelectorAll('input, [data-format]')
+  const inputs = $(card).parentElement.querySelectorAll('input, form button, [data-format]')
   for (const input of inputs) input.disabled = true
   show(card, note('', text))
   show(card, ...await task().catch(failure))
@@ -72,31 +79,101 @@ function onFile(input, card, task) {
   }
 }
 
-async function preview(name, bytes) {
-  const {all, open, warnings} = await json(`batches?participant=${participant}&preview=true`, bytes)
-  const pay = button(open.count ? `Pay ${money(open.amount)}` : 'Show the outcomes',
-    () => send(name, bytes, warnings.length), {id: 'pay', disabled: warnings.length > 0})
-  const consent = element('input', {type: 'checkbox', onchange: () => { pay.disabled = !consent.checked }})
-  return [element('h3', {}, `${name}: ${total(all)}`),
-    open.count < all.count && note('', `${count(all.count - open.count, 'row')} had an outcome already, and keep it.`),
-    remarks(warnings),
-    warnings.length && element('label', {className: 'doubt'}, consent, ` Pay ${count(warnings.length, 'row')} again`),
-    buttons(pay, button('Cancel', () => show('batch-result')))]
+// The fields are read once too. An edit takes away a button that would still pay the old ones.
+function onForm(form, task) {
+  const card = `${form}-result`
+  $(form).oninput = () => { if ($(card).querySelector('.pay')) show(card) }
+  $(form).onsubmit = event => {
+    event.preventDefault()
+    const fields = Object.fromEntries(new FormData($(form)))
+    work(card, 'Checking…', async () => task(fields, (await json('caller')).day))
+  }
 }
 
-const send = (name, bytes, confirm) => work('batch-result', 'Paying…', async () => {
-  const again = [note('doubt', 'Some rows may be paid. Send the same file again: no row is paid twice.'),
-    buttons(button('Send again', () => send(name, bytes, confirm)))]
-  const result = await json(`batches?participant=${participant}&format=json&confirm=${confirm}`, bytes).catch(e => e)
+const shortfall = units => BigInt(units) > BigInt(position.available)
+  && note('doubt', `Only ${money(position.available)} are available. What exceeds them will be rejected.`)
+
+async function preview(card, name, bytes) {
+  const path = `batches?participant=${participant}&format=json`
+  const [{all, open, warnings, rows, needsTotal}] = await Promise.all([json(`${path}&preview=true`, bytes), refresh()])
+  const update = () => { pay.disabled = warnings.length > 0 && !consent.checked || needsTotal && !stated.value }
+  const consent = element('input', {type: 'checkbox', onchange: update})
+  const stated = element('input', {className: 'short', inputMode: 'decimal', oninput: update})
+  const query = () => `&confirm=${warnings.length}${needsTotal ? `&total=${encodeURIComponent(stated.value)}` : ''}`
+  const pay = button(open.count ? `Pay ${money(open.amount)}` : 'Show the outcomes',
+    () => send(card, name, bytes, path + query()), {className: 'pay'})
+  update()
+  return [element('h3', {}, `${name}: ${total(all)}`),
+    table(['To', 'Bank', 'Text and id', 'Amount'], rows.map(row => [
+      cell(row.creditor.name, row.creditor.account), cell(`${row.creditor.participant}`), cell(row.text, row.id),
+      cell(amount(row.amount), row.outcome, 'amount')])),
+    open.count < all.count && note('', `${count(all.count - open.count, 'row')} had an outcome already, and keep it.`),
+    open.count && shortfall(open.amount), remarks(warnings),
+    warnings.length && element('label', {className: 'doubt'}, consent, ` Pay ${count(warnings.length, 'row')} again`),
+    needsTotal && element('label', {className: 'doubt'},
+      'The file has no last line end, so it may be cut. Type the total from your own books.', stated),
+    buttons(pay, button('Cancel', () => show(card)))]
+}
+
+// A single payment is a batch of one row, so it gets the same checks.
+function previewSingle(fields, day) {
+  // No spreadsheet has rounded a long number that was typed here, and the apostrophe says so.
+  const quoted = text => `"${/^\d{16,}$/.test(text) ? "'" : ''}${text.replaceAll('"', '""')}"`
+  const file = `date,${Object.keys(fields)}\n${day},${Object.values(fields).map(quoted)}\n`
+  return preview('single-result', fields.reference, file)
+}
+
+const send = (card, name, bytes, path) => work(card, 'Paying…', async () => {
+  const again = [note('doubt', 'Some rows may be paid. Send the same again: no row is paid twice.'),
+    buttons(button('Send again', () => send(card, name, bytes, path)))]
+  const result = await json(path, bytes).catch(error => error)
   if (!result.file) return [...failure(result), ...[409, 422].includes(result.status) ? [] : again]
   const stem = name.replace(/\.\w+$/, '')
   return [element('h3', {}, name), note('accepted', `Accepted: ${total(result.accepted)}`),
     result.rejected.count && note('rejected', `Rejected: ${total(result.rejected)}`),
     ...result.open.count ? [note('unknown', `No outcome yet: ${total(result.open)}`), ...again] : [],
-    buttons(button('Download the outcomes', () => save(`${stem}-outcomes.csv`, result.file), {id: 'outcomes'}),
+    buttons(button('Download the outcomes', () => save(`${stem}-outcomes.csv`, result.file), {name: 'outcomes'}),
       result.rejected.count && button('Download the rejected rows',
-        () => save(`${stem}-rejected.csv`, result.rejectedFile), {id: 'rejected'}))]
+        () => save(`${stem}-rejected.csv`, result.rejectedFile), {name: 'rejected'}))]
 })
+
+async function previewRefund(fields, day) {
+  const order = {original: fields.original.trim(), originalAmount: minorUnits(fields.originalAmount),
+    amount: minorUnits(fields.amount), currency: position.currency}
+  const id = `${participant}-${participant}-${day}-${fields.reference.trim()}`
+  // The cluster keeps a payment for fewer days than it can be refunded.
+  const {debtor} = await json(`payments/${encodeURIComponent(order.original)}`)
+    .catch(error => { if (error.status === 410) return {}; throw error })
+  const payer = [debtor?.name, debtor?.account, `bank ${order.original.split('-')[0]}`].filter(Boolean).join(', ')
+  return [element('h3', {}, `${money(order.amount)} go back to `, element('bdi', {}, payer)), shortfall(order.amount),
+    buttons(button(`Refund ${money(order.amount)}`, () => refund(id, order), {className: 'pay'}),
+      button('Cancel', () => show('refund-result')))]
+}
+
+const refund = (id, order) => work('refund-result', 'Refunding…', async () => {
+  const result = await json(`refunds/${encodeURIComponent(id)}`, JSON.stringify(order), 'PUT').catch(error => error)
+  if (result.status === 'accepted') return [note('accepted', `Refunded: ${money(result.amount)}, as ${id}`)]
+  if (result.status === 'rejected') return [note('rejected', `Rejected: ${result.outcome}`)]
+  if (result.code === 'originalUnverified') {
+    const [from, to] = [0, 1].map(() => element('input', {className: 'short'}))
+    const party = ({value}) => value ? {account: value} : null
+    const confirmed = () => ({...order, confirmUnverified: true, debtor: party(from), creditor: party(to)})
+    return [note('doubt', 'The network no longer has the day of this credit. Refund it only if your books have it.'),
+      buttons(element('label', {}, 'From the account', from), element('label', {}, 'To the account', to)),
+      buttons(button('My books have it', () => refund(id, confirmed()), {className: 'pay'}))]
+  }
+  if (result.status < 429) return failure(result)
+  return [note('doubt', 'The refund may be made. Send the same again: it is not made twice.'),
+    buttons(button('Send again', () => refund(id, order)))]
+})
+
+function chooseRefund(payment) {
+  const fields = $('refund').elements
+  fields.original.value = payment.id
+  fields.originalAmount.value = fields.amount.value = decimal(payment.amount)
+  $('refund').oninput()
+  fields.reference.focus()
+}
 
 const statement = () => `statements/${participant}/${Number($('window').value)}`
 
@@ -112,16 +189,21 @@ async function reconcile(name, bytes) {
       ...[one.ownAmount, one.bookedAmount].map(units => cell(units && amount(units), '', 'amount'))]))]
 }
 
-function eventRow({payment}) {
-  const isDebit = payment.id.startsWith(`${participant}-`)
+function eventRow({type, payment}) {
+  // The id of a deposit begins with the participant that gets the money.
+  const isDebit = payment.id.startsWith(`${participant}-`) && payment.kind !== 'deposit'
+  const isCredit = payment.creditor?.participant === participant || payment.kind === 'deposit'
   const other = (isDebit ? payment.creditor : payment.debtor) ?? {}
   const time = new Date(payment.time)
-  const units = payment.amount && (isDebit ? '−' : '+') + amount(payment.amount)
+  const units = payment.amount && (isDebit ? '−' : isCredit ? '+' : '') + amount(payment.amount)
+  const about = [payment.text, payment.merchant && `merchant ${payment.merchant}`,
+    payment.bill && `bill ${payment.bill}`, payment.unverified && 'unverified refund']
+  const status = cell(payment.status, payment.status === 'rejected' && payment.outcome,
+    payment.status === 'lost' ? 'rejected' : payment.status)
+  if (type === 'credit' && payment.kind !== 'refund') status.append(button('Refund…', () => chooseRefund(payment)))
   return [cell(time.toLocaleTimeString(), time.toLocaleDateString(), 'time'),
     cell(other.name ?? payment.kind, other.account ?? (payment.messageMissing && 'the message is missing')),
-    cell(payment.text, payment.id), cell(units, '', 'amount'),
-    cell(payment.status, payment.status === 'rejected' && payment.outcome,
-      payment.status === 'lost' ? 'rejected' : payment.status)]
+    cell(about.filter(Boolean).join(' · '), payment.id), cell(units, '', 'amount'), status]
 }
 
 async function refresh() {
@@ -167,7 +249,9 @@ async function start() {
   await refresh()
   const header = '\ufeffdate,reference,creditor,account,name,amountDecimal,text,debtorAccount,debtorName'
   $('template').onclick = async () => save('template.csv', `${header}\n${(await json('caller')).day},,,,,,,,\n`)
-  onFile('batch', 'batch-result', preview)
+  onFile('batch', 'batch-result', (name, bytes) => preview('batch-result', name, bytes))
+  onForm('single', previewSingle)
+  onForm('refund', previewRefund)
   onFile('own', 'statement-result', reconcile)
   for (const one of document.querySelectorAll('[data-format]')) {
     one.onclick = () => work('statement-result', 'Fetching the statement…', async () => {

@@ -1,13 +1,14 @@
 import SuanpanClearingModel
 
-/// One change of the directory: a participant, a permission, a merchant, a default, a profile, a block, or the
-/// calendar overrides.
+/// One change of the directory: a participant, a permission, a merchant, a default, a stand-in, a profile, a block,
+/// or the calendar overrides.
 enum DirectoryItem: Hashable {
     case participant(Participant)
     case permission(Permission)
     case calendar(CalendarOverrides)
     case merchant(Merchant)
     case defaulted(ParticipantID, Bool)
+    case standIn(ParticipantID, Bool)
     case profile(ParticipantProfile)
     case block(AccountBlock)
     /// What a change of a block leaves, and pages contain: a numbered row. `nil` = the row is empty.
@@ -28,7 +29,7 @@ enum DirectoryItem: Hashable {
         switch self {
         case .participant(let one): .participant(one.id)
         case .permission(let one): .permission(instructing: one.instructing, debtors: one.debtors)
-        case .defaulted(let id, _): .participant(id)
+        case .defaulted(let id, _), .standIn(let id, _): .participant(id)
         case .calendar: .calendar
         case .merchant(let one): .merchant(one.id)
         case .profile(let one): .profile(one.participant)
@@ -51,9 +52,14 @@ extension ByteReader {
         guard let kind = ParticipantKind(rawValue: kind), let status = ParticipantStatus(rawValue: status) else {
             throw DecodeError("participant \(id) has kind \(kind) and status \(status)")
         }
-        return Participant(
+        var participant = Participant(
             id: ParticipantID(id), kind: kind, status: status, currency: try take(), netDebitCap: try take(),
-            responseTimeout: try take(), isInDefault: try flag("a participant's default"))
+            responseTimeout: try take())
+        let flags: UInt8 = try take()
+        guard flags < 4 else { throw DecodeError("participant \(id) has the flags \(flags)") }
+        participant.isInDefault = flags % 2 == 1
+        participant.hasStandIn = flags >= 2
+        return participant
     }
 
     /// Reads 52 bytes.
@@ -157,6 +163,7 @@ extension ByteReader {
         case 5: return .defaulted(ParticipantID(try take()), try flag("a default"))
         case 6: return .profile(try profile())
         case 7: return .block(try block())
+        case 8: return .standIn(ParticipantID(try take()), try flag("a stand-in"))
         default: throw DecodeError("a directory change with tag \(tag)")
         }
     }

@@ -4,7 +4,7 @@ import SuanpanClearingModel
 struct EntryHead {
     static let size = 64
     /// Also the schema of states.
-    static let schema: UInt16 = 12
+    static let schema: UInt16 = 13
     static let recordSize = 128
 
     var records: Int

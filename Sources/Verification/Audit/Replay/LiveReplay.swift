@@ -152,6 +152,15 @@ package final class LiveReplay {
         model(shard).missingRight(of: payment)
     }
 
+    /// The permission under which a payment debits a participant with stand-in; `nil` = it is no such payment.
+    package func permissionOverStandIn(of payment: Instruction, in shard: ShardID) -> Permission? {
+        let model = model(shard)
+        let debtor = model.row(payment.id.debtor)
+        let instructing = model.row(payment.id.instructing)
+        guard debtor != instructing, model.accounts.base[debtor].hasStandIn else { return nil }
+        return model.permission(of: instructing, over: debtor).map { model.permissions.base[$0.row] }
+    }
+
     /// The directory's version after its last change of a participant; `nil` = it has none, or has lost it.
     package func version(of participant: ParticipantID) -> DirectoryVersion? {
         directory.current[.participant(participant)].map { DirectoryVersion($0) }

@@ -5,13 +5,23 @@ struct BlockList {
     /// Without empty rows.
     private(set) var rows: [Int: AccountBlock] = [:]
     private(set) var numbers: [DirectoryItem.Key: Int] = [:]
+    /// By participant and scope, the accounts that have a row.
+    private var counts: [UInt64: [Int]] = [:]
 
     /// An account has one row at most.
     mutating func put(_ block: AccountBlock?, in number: Int) {
-        if let old = rows.removeValue(forKey: number) { numbers[DirectoryItem.block(old).key] = nil }
+        remove(number)
         guard let block else { return }
-        if let other = numbers.updateValue(number, forKey: DirectoryItem.block(block).key) { rows[other] = nil }
+        if let other = numbers[DirectoryItem.block(block).key] { remove(other) }
+        numbers[DirectoryItem.block(block).key] = number
         rows[number] = block
+        counts[UInt64(block.participant.rawValue), default: [0, 0, 0, 0]][Int(block.scope.rawValue)] += 1
+    }
+
+    private mutating func remove(_ number: Int) {
+        guard let old = rows.removeValue(forKey: number) else { return }
+        numbers[DirectoryItem.block(old).key] = nil
+        counts[UInt64(old.participant.rawValue)]?[Int(old.scope.rawValue)] -= 1
     }
 
     /// - Parameter bit: of the scope. 1 = it may not pay, 2 = it may not be paid.
@@ -21,8 +31,18 @@ struct BlockList {
     }
 
     /// The second part of rule 10.
-    func stops(_ record: RecordBytes) -> Bool {
-        guard !rows.isEmpty, record.kind != RecordBytes.Kind.refund else { return false }
+    func refusal(of record: RecordBytes) -> Outcome? {
+        let isRefund = record.kind == RecordBytes.Kind.refund
+        guard !rows.isEmpty, !isRefund || record.field(at: 52, UInt16.self) == 65_535 else { return nil }
+        if stops(record) { return .blockedByAuthority }
+        func lacksToken(at offset: Int, of participant: UInt64, scope: Int) -> Bool {
+            record.field(at: offset, UInt64.self) == 0 && counts[participant].map { $0[scope] + $0[3] > 0 } == true
+        }
+        if lacksToken(at: 56, of: record.debtor, scope: 1) { return .accountMissing }
+        return isRefund && lacksToken(at: 64, of: record.creditor, scope: 2) ? .accountMissing : nil
+    }
+
+    private func stops(_ record: RecordBytes) -> Bool {
         if has(1, record.debtor, record.field(at: 56)) { return true }
         let account: UInt64 = record.field(at: 64)
         if has(2, record.creditor, account) { return true }

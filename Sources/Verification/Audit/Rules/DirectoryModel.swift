@@ -169,6 +169,7 @@ final class DirectoryModel {
                 continue
             }
             if case .defaulted = item { continue }
+            if case .standIn = item { continue }
             if case .block(let one) = item {
                 if one.scope == .lifted { blocked.remove(item.key) } else { blocked.insert(item.key) }
                 guard blocked.count <= Limits.maximumBlocks else { return }
@@ -208,12 +209,13 @@ final class DirectoryModel {
         return .blockRow(number, block)
     }
 
-    /// The record that a change leaves. A default begins and ends only by a change of its own.
+    /// The record that a change leaves. Default and stand-in begin and end only by changes of their own.
     private func record(after item: DirectoryItem) -> DirectoryItem {
         guard case .participant(let id) = item.key else { return item }
         let before = participant(id, [:])
         var after = if case .participant(let one) = item { one } else { before! }
         after.isInDefault = if case .defaulted(_, let flag) = item { flag } else { before?.isInDefault ?? false }
+        after.hasStandIn = if case .standIn(_, let flag) = item { flag } else { before?.hasStandIn ?? false }
         return .participant(after)
     }
 
@@ -228,7 +230,7 @@ final class DirectoryModel {
         _ item: DirectoryItem, _ pending: [DirectoryItem.Key: DirectoryItem], at time: WallTime
     ) -> Bool {
         switch item {
-        case .defaulted(let id, _): return participant(id, pending) != nil
+        case .defaulted(let id, _), .standIn(let id, _): return participant(id, pending) != nil
         case .block(let one): return one.account != 0 && participant(one.participant, pending) != nil
         case .blockRow: return false
         case .calendar(let overrides):

@@ -212,12 +212,15 @@ struct RecordRule {
         if accounts[debtor].currency != record.currency || accounts[creditor].currency != record.currency {
             return .currencyNotAccepted
         }
-        if model.blocks.stops(record) { return .blockedByAuthority }
+        if let refusal = model.blocks.refusal(of: record) { return refusal }
         var cap: Cap?
         if instructing != debtor, let (row, scope) = model.permission(of: instructing, over: debtor) {
             let (permission, amount) = (model.permissions.base[row], record.amount)
             if amount > permission.maximumAmount { return .permissionLimitExceeded }
-            if amount > permission.floorLimit, record.authorisedBy != .debtor { return .authorisationRequired }
+            let hasFloorLimit = !accounts[debtor].hasStandIn || scope == 1 && permission.dailyCap > 0
+            if amount > (hasFloorLimit ? permission.floorLimit : 0), record.authorisedBy != .debtor {
+                return .authorisationRequired
+            }
             if permission.dailyCap > 0 {
                 let key = ShardModel.CapKey(day: model.openDays[day].day, permission: row, debtor: debtor)
                 if UInt128(model.capSums[key] ?? 0) + UInt128(amount) > UInt128(permission.dailyCap) {

@@ -56,7 +56,7 @@ extension ShardModel {
             case .permission(let one): upsert(one)
             case .blockRow(let number, let block): blocks.put(block, in: number)
             // Every page contains the whole calendar, and none contains a merchant. A default is in its participant.
-            case .calendar, .merchant, .defaulted, .profile, .block: break
+            case .calendar, .merchant, .defaulted, .standIn, .profile, .block: break
             }
         }
         if added { assignCells() }
@@ -73,6 +73,7 @@ extension ShardModel {
         account.kind = one.kind.rawValue
         let isRegulator = one.kind == .regulator
         account.isPayer = !isRegulator && one.status == .active && !one.isInDefault
+        account.hasStandIn = one.hasStandIn
         account.mayWithdraw = [.active, .closing].contains(one.status) && !one.isInDefault
         account.isPayee = !isRegulator && [.active, .sendSuspended, .closing].contains(one.status)
         account.decidesHere = Int(topology.slots.route(one.id, sequence: 0).rawValue) == shard

@@ -19,6 +19,7 @@ final class ShardModel {
         var isPayer = false
         var isPayee = false
         var mayWithdraw = false
+        var hasStandIn = false
         /// It is indirect, and the shard does not know its sponsor yet.
         var lacksSponsor = false
         var decidesHere = false

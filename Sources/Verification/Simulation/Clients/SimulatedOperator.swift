@@ -54,7 +54,8 @@ struct SimulatedOperator {
         .permission(
             Permission(
                 instructing: ParticipantID(1), debtors: .one(ParticipantID(bank)), maximumAmount: 9_000,
-                floorLimit: random.within(0...9_000), status: random.pick(PermissionStatus.allCases)))
+                floorLimit: random.within(0...9_000), dailyCap: bank.isMultiple(of: 2) ? 100_000 : 0,
+                status: random.pick(PermissionStatus.allCases)))
     }
 
     /// A permission of the hostile participant. It may keep about three debits reserved.
@@ -131,7 +132,7 @@ struct SimulatedOperator {
     }
 
     /// One change during operation: a bank gives another permission; a merchant changes; or a participant gets another
-    /// limit, is suspended, or becomes active again.
+    /// limit or stand-in, is suspended, or becomes active again.
     mutating func change() -> DirectoryChange {
         if parameters.hasHostile, random.oneIn(2) { return intervene() }
         if random.oneIn(4) { return permission(over: random.pick(Self.waryBanks)) }
@@ -140,6 +141,7 @@ struct SimulatedOperator {
         switch random.below(4) {
         case 0: lowerCap(&participant, to: 1_000_000)
         case 1: participant.status = random.pick([.suspended, .sendSuspended, .closing])
+        case 2 where random.oneIn(2): return .standIn(participant.id, !random.oneIn(3))
         default: break
         }
         return .participant(participant)

@@ -230,6 +230,8 @@ struct SimulatedWorkload {
         if parameters.hasBlocks, !isSettling {
             payment.debtorAccount = random.within(0...WorldParameters.accounts)
             payment.creditorAccount = random.within(0...WorldParameters.accounts)
+        } else if parameters.hasBlocks {
+            payment.debtorAccount = WorldParameters.accounts + 1
         }
         ask(&payment)
         if payment.authorisedBy == .debtor, random.oneIn(10) { sign(&payment) }

@@ -4,14 +4,14 @@ import SuanpanClearingModel
 /// a ledger and its model.
 struct BlocksHold: Invariant {
     static let rule =
-        "a block stops every new payment of its account but a refund, from the version that sets it to the one that "
-        + "lifts it, and stops no other"
+        "a block stops every new payment that is or may be of its account but a verified refund, from the version that "
+        + "sets it to the one that lifts it, and stops no other"
     private(set) var tally = Tally()
 
     /// - Parameter changes: those that the shard knew when it decided the record; `nil` = that is not certain.
     mutating func decided(_ record: Instruction, _ outcome: Outcome, changes: [AccountBlock]?) -> String? {
         guard record.act == .payment, record.kind?.isPayment == true,
-            [.accepted, .reserved, .blockedByAuthority].contains(outcome)
+            [.accepted, .reserved, .blockedByAuthority, .accountMissing].contains(outcome)
         else { return nil }
         guard let changes else {
             tally.unknown += 1
@@ -23,9 +23,22 @@ struct BlocksHold: Invariant {
         }
         let payer = scope(record.id.debtor, record.debtorAccount)
         let payee = scope(record.creditor, record.creditorAccount)
-        let isStopped =
-            record.kind != .refund && ([.paying, .both].contains(payer) || [.receiving, .both].contains(payee))
-        if isStopped == (outcome == .blockedByAuthority) { return nil }
+        func scopes(at participant: ParticipantID) -> [AccountBlock.Scope] {
+            (1...WorldParameters.accounts).map { scope(participant, $0) }
+        }
+        let isRefund = record.kind == .refund
+        let hidesPayer = record.debtorAccount == 0 && scopes(at: record.id.debtor).contains(where: \.stopsPaying)
+        let hidesPayee =
+            isRefund && record.creditorAccount == 0 && scopes(at: record.creditor).contains(where: \.stopsReceiving)
+        let expected: [Outcome] =
+            if isRefund, !record.isUnverifiedRefund {
+                [.accepted, .reserved]
+            } else if payer.stopsPaying || payee.stopsReceiving {
+                [.blockedByAuthority]
+            } else {
+                hidesPayer || hidesPayee ? [.accountMissing] : [.accepted, .reserved]
+            }
+        if expected.contains(outcome) { return nil }
         return "\(record.id) is \(outcome.name), but the payer's block is \(payer), and the payee's \(payee)"
     }
 }

@@ -27,6 +27,7 @@ extension SimulatedWorkload {
         let amount = random.oneIn(3) ? payment.amount + random.below(2) : 1 + random.below(payment.amount + 1)
         let id = newID(debtor: payment.creditor, instructing: payment.creditor, day: day)
         var refund = Instruction.refund(amount, of: payment, id: id)
+        refund.isUnverifiedRefund = amount.isMultiple(of: 3)
         ask(&refund)
         return refund
     }

@@ -1,0 +1,65 @@
+import SuanpanClearingModel
+import SuanpanClient
+import SuanpanGatewayModel
+import SuanpanGatewayStore
+import SuanpanISO20022
+import SuanpanText
+import SuanpanWire
+
+/// What a payment's description needs besides its record and its message.
+extension Gateway {
+    /// The lines of a member, with all that events and statements show.
+    func described(_ lines: [FeedLine], for party: ParticipantID) async throws -> [PaymentView] {
+        try await described(views(of: lines), for: party)
+    }
+
+    /// Adds the originals of refunds, and the authorisers' own reasons for declines.
+    func described(_ views: [PaymentView], for party: ParticipantID) async throws -> [PaymentView] {
+        let wanted = Set(views.compactMap { $0.record.refund?.original })
+        let names = views.map { view in view.outcome.flatMap { Self.name(ofDecline: $0, of: view.record.id) } }
+        let declines = names.compactMap { $0 }
+        let originals = wanted.isEmpty ? [:] : try await payments(wanted, of: party)
+        let reasons = declines.isEmpty ? [:] : try await messages.values(of: declines)
+        return zip(views, names).map { view, name in
+            var view = view
+            if let original = view.record.refund.flatMap({ originals[$0.original] }) { view.refunds(original) }
+            view.declineReason = name.flatMap { reasons[$0] }.flatMap { try? JSON.decode(from: $0) }
+            return view
+        }
+    }
+
+    /// The same for a reply. Its outcome counts most, so it does not fail with a store.
+    func described(_ view: PaymentView, for party: ParticipantID) async -> PaymentView {
+        guard view.record.kind == .refund || view.status == .rejected else { return view }
+        return (try? await described([view], for: party)[0]) ?? view
+    }
+
+    /// Stores the authoriser's own reason before its decline is sent, so that whoever sees the decline finds it.
+    func keep(_ reason: Reason, ofDecline outcome: Outcome, of request: Instruction) async {
+        guard let name = Self.name(ofDecline: outcome, of: request.id), let authoriser = request.authoriser else {
+            return
+        }
+        // A full store must not keep a bank from declining.
+        _ = try? await messages.bind([Binding([name], to: JSON.bytes(reason), day: request.id.day)], for: authoriser)
+    }
+
+    private static func name(ofDecline outcome: Outcome, of id: TransactionID) -> [UInt8]? {
+        Outcome.declineReasons.contains(outcome) ? Array("decline \(id) \(outcome.rawValue)".utf8) : nil
+    }
+
+    /// Those of these payments that are accepted, as far as the inbox or the cluster has them.
+    private func payments(_ ids: Set<TransactionID>, of party: ParticipantID) async throws -> [TransactionID:
+        PaymentView]
+    {
+        var lines = try await inbox.lines(of: party, sequences: ids.map(\.sequence))
+            .filter { ids.contains($0.payment.id) && $0.decision.outcome == .accepted }
+        // The inbox follows each shard by itself, so it may have a refund before its original.
+        let missing = ids.subtracting(lines.map(\.payment.id)).map { FetchRequest($0) }
+        if !missing.isEmpty, let client = members[party]?.client {
+            for case .success(let reply) in await client.send(all: missing) {
+                if let record = reply.payment { lines.append(FeedLine(reply.decision, record)) }
+            }
+        }
+        return Dictionary(try await views(of: lines).map { ($0.record.id, $0) }) { first, _ in first }
+    }
+}

@@ -1,0 +1,77 @@
+import CSuanpanJansson
+
+/// Why some bytes are no JSON. It quotes none of them, because they may be personal data.
+package struct JSONError: Error, CustomStringConvertible {
+    let reason: String
+    /// Both count from 1.
+    var place: (line: Int32, column: Int32)?
+
+    package var description: String { (place.map { "line \($0), column \($1): " } ?? "") + reason }
+}
+
+/// A JSON value, as the strict reader gives it. That is Jansson: it takes only RFC 8259 in UTF-8, and no repeated key.
+/// So no other reader can find another value in the same bytes.
+package enum JSONValue: Sendable {
+    case null
+    case flag(Bool)
+    case number(Double)
+    case text(String)
+    case list([JSONValue])
+    case object([String: JSONValue])
+
+    private typealias Tree = UnsafeMutablePointer<json_t>
+    private static let deepest = 32
+
+    package init(_ bytes: [UInt8]) throws(JSONError) {
+        let tree = try Self.read(bytes)
+        defer { json_decref(tree) }
+        try self.init(tree, depth: 0)
+    }
+
+    static func validate(_ bytes: [UInt8]) throws(JSONError) { json_decref(try read(bytes)) }
+
+    private static func read(_ bytes: [UInt8]) throws(JSONError) -> Tree {
+        // Jansson has no integers above 2⁶³, but files have them.
+        let flags = JSON_REJECT_DUPLICATES | JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL
+        // Jansson skips a zero byte after a number.
+        guard !bytes.contains(0) else { throw JSONError(reason: "the text has a zero byte, or is not UTF-8") }
+        var error = json_error_t()
+        if let tree = json_loadb(bytes, bytes.count, Int(flags), &error) { return tree }
+        let reason =
+            switch json_error_code(&error) as json_error_code {
+            case json_error_duplicate_key: "an object has this key twice"
+            case json_error_invalid_utf8: "the text is not UTF-8"
+            case json_error_numeric_overflow: "the number is too large"
+            case json_error_premature_end_of_input: "the text ends too early"
+            default: "the syntax is wrong"
+            }
+        throw JSONError(reason: reason, place: (error.line, max(error.column, 1)))
+    }
+
+    private init(_ tree: Tree, depth: Int) throws(JSONError) {
+        guard depth <= Self.deepest else { throw JSONError(reason: "values are nested over \(Self.deepest) deep") }
+        switch tree.pointee.type {
+        case JSON_NULL: self = .null
+        case JSON_TRUE, JSON_FALSE: self = .flag(tree.pointee.type == JSON_TRUE)
+        case JSON_STRING:
+            let bytes = UnsafeRawBufferPointer(start: json_string_value(tree), count: json_string_length(tree))
+            self = .text(String(decoding: bytes, as: UTF8.self))
+        case JSON_ARRAY:
+            var values: [JSONValue] = []
+            for index in 0..<json_array_size(tree) {
+                values.append(try JSONValue(json_array_get(tree, index), depth: depth + 1))
+            }
+            self = .list(values)
+        case JSON_OBJECT:
+            var values: [String: JSONValue] = [:]
+            var field = json_object_iter(tree)
+            while field != nil {
+                let key = String(cString: json_object_iter_key(field))
+                values[key] = try JSONValue(json_object_iter_value(field), depth: depth + 1)
+                field = json_object_iter_next(tree, field)
+            }
+            self = .object(values)
+        default: self = .number(json_number_value(tree))
+        }
+    }
+}

@@ -1,0 +1,1 @@
+../../Sources/Services/Cards/CardMessage.swift
