@@ -12,7 +12,7 @@ import Synchronization
 
 extension Gateway {
     /// So many rows are under way at once. Other callers get their turns between them.
-    private static let portion = 200
+    private static let portion = 500
 
     private struct BatchSummary: Encodable {
         struct Total: Encodable {

@@ -13,10 +13,13 @@ package enum Tenant {
 package final class Worker<State: AnyObject>: @unchecked Sendable {
     /// A disk may hang for ever. No caller waits longer than this.
     private static var seconds: Int { 8 }
+    private static var timeout: StoreError { StoreError("the store has not replied within \(seconds) s") }
 
     private let state: State
     private let queue = DispatchQueue(label: "store")
     private let waiting = Mutex(Queues())
+    /// Of the recent calls, the oldest first.
+    private let timeouts = Mutex<Deque<(end: DispatchTime, fire: @Sendable () -> Void)>>([])
     private let failed = Atomic(0)
 
     private struct Queues {
@@ -63,6 +66,20 @@ package final class Worker<State: AnyObject>: @unchecked Sendable {
 
     private func runNext() { queue.async { self.waiting.withLock { $0.next() }?(self.state) } }
 
+    /// One timer serves all calls, because a timer for each would wake two more threads for each payment.
+    private func watch() {
+        DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(250)) { [self] in
+            let now = DispatchTime.now()
+            let (due, hasMore) = timeouts.withLock { timeouts in
+                let due = Array(timeouts.prefix { $0.end <= now })
+                timeouts.removeFirst(due.count)
+                return (due, !timeouts.isEmpty)
+            }
+            for timeout in due { timeout.fire() }
+            if hasMore { watch() }
+        }
+    }
+
     /// Cancelling the task does not end the call.
     package func run<Reply: Sendable>(_ work: @escaping @Sendable (State) throws -> Reply) async throws -> Reply {
         var hasFailed = true
@@ -71,9 +88,11 @@ package final class Worker<State: AnyObject>: @unchecked Sendable {
         let reply: Reply = try await withCheckedThrowingContinuation { continuation in
             let caller = Caller(continuation)
             let end = DispatchTime.now() + .seconds(Self.seconds)
-            DispatchQueue.global().asyncAfter(deadline: end) {
-                caller.resume(.failure(StoreError("the store has not replied within \(Self.seconds) s")))
+            let isFirst = timeouts.withLock { timeouts in
+                timeouts.append((end, { caller.resume(.failure(Self.timeout)) }))
+                return timeouts.count == 1
             }
+            if isFirst { watch() }
             let piece: Queues.Piece = { state in if .now() < end { caller.resume(Result { try work(state) }) } }
             guard waiting.withLock({ $0.add(piece, for: tenant) }) else {
                 return caller.resume(.failure(StoreError("too many calls wait for the store")))

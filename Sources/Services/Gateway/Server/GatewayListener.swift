@@ -40,7 +40,7 @@ final class GatewayListener {
     private var lanes: [Caller: (usual: Lane, bulk: Lane)] = [:]
     /// The responses that wait for their turn. A caller is here while its responses are paced.
     private var paced: [Caller: Deque<() -> Void>] = [:]
-    private var lastServed: Caller = nil
+    private var lastServed: (caller: Caller, at: NIODeadline) = (nil, .distantPast)
     /// Until then, several callers count as active.
     private var sharedUntil = NIODeadline.distantPast
     private var nextRefusalLine = NIODeadline.distantPast
@@ -87,8 +87,8 @@ final class GatewayListener {
     /// request follows its response, so the hundreds of one caller cannot fill each iteration of the event loop.
     func pace(for caller: Caller, _ send: @escaping () -> Void) {
         let now = NIODeadline.now()
-        if caller != lastServed { sharedUntil = now + .seconds(1) }
-        lastServed = caller
+        if caller != lastServed.caller { sharedUntil = lastServed.at + .seconds(1) }
+        lastServed = (caller, now)
         if paced[caller]?.append(send) != nil { return }
         guard now < sharedUntil else { return send() }
         paced[caller] = [send]
@@ -96,8 +96,8 @@ final class GatewayListener {
     }
 
     private func sendPaced(of caller: Caller) {
-        guard paced[caller]?.isEmpty == false else { return paced[caller] = nil }
-        for _ in 1...4 {
+        guard let count = paced[caller]?.count, count > 0 else { return paced[caller] = nil }
+        for _ in 1...(.now() < sharedUntil ? 4 : count) {
             let send = paced[caller]?.popFirst()
             send?()
         }
