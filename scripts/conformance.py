@@ -192,6 +192,9 @@ def check_sample(row):
         message = message.replace(">MT205<", ">MT103<")
         expect(send(payee, message), "AG09", f"{name} before its original is accepted")
         approve(payee, uetr)
+        if with_check_digits(message) != message:
+            expect(send(payee, message), "AC01", f"{name} with its wrong IBAN")
+            message = with_check_digits(message)
         expected = "ACSP"
     elif not field(sample, "OrgnlMsgNmId").startswith("pacs.008"):
         # It is about a message that Suanpan does not clear, so it must not decide a payment with the same UETR.

@@ -3,7 +3,7 @@
 #
 #   fuzz.sh [SECONDS [TARGET...]]   each target for so long; by default all, for 20 s each
 #
-# What a run has learnt stays in .build/fuzz/corpus. An input that fails belongs in Tests/Fuzzer/Seeds once it is mended.
+# What a run has learnt stays in .build/fuzz/corpus. An input that fails belongs in Tests/Fuzzer/Seeds.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 seconds=${1:-20} work=.build/fuzz targets=("${@:2}")

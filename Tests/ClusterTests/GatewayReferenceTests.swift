@@ -62,6 +62,12 @@ struct GatewayReferenceTests {
         let payer = "<InstdAgt><FinInstnId>\(XMLBank.json)</FinInstnId></InstdAgt>"
         let back = returner.pacs004("<RtrId>R</RtrId><OrgnlUETR>\(XMLBank.uetr(1))</OrgnlUETR>" + payer, "0.10")
         #expect(try returner.send(back) == "200 ACSP" && returner.send(tomorrow(back)) == "202 PDNG AM05")
+        let order = #"{"original": "\#(bank.caller.id(XMLBank.uetr(1)))", "originalAmount": "100", "amount": "1", "#
+        let replies = try [bank.date, next, bank.date].map {
+            try returner.caller.put(
+                "/v1/refunds/3002-3002-\($0.replacing("-", with: ""))-J", order + #""currency": "CNY"}"#)
+        }
+        #expect(replies.map(\.status) == [200, 409, 200])
     }
 
     @Test func nobodySpoilsTheReferencesOfAnother() throws {

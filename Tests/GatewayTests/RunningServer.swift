@@ -19,6 +19,7 @@ final class RunningServer: Sendable {
         var holds = true
         var holding = 0
         var cancelled = 0
+        var storeDelay = Duration.zero
         var storeError: (any Error)?
         var task: Task<Void, any Error>?
     }
@@ -45,7 +46,10 @@ final class RunningServer: Sendable {
         change(&limits)
         var service = GatewayService { await running.respond(to: $0, from: $1) }
         service.bodyLimit = { $0.method == .POST ? 100_000 : 10 }
-        service.checkStore = { if let error = running.state.withLock({ $0.storeError }) { throw error } }
+        service.checkStore = {
+            try await Task.sleep(for: running.state.withLock { $0.storeDelay })
+            if let error = running.state.withLock({ $0.storeError }) { throw error }
+        }
         let server = GatewayServer(
             service: service, host: "127.0.0.1", port: 0, adminPort: 0,
             credentials: { running.state.withLock({ $0.credentials }) }, cluster: cluster, limits: limits,

@@ -210,6 +210,15 @@ struct ServerTests {
         }
     }
 
+    @Test func aSlowStoreIsNotHealthy() async throws {
+        try await RunningServer.run { server in
+            server.state.withLock { $0.storeDelay = .milliseconds(2_100) }
+            try await RunningServer.until {
+                try await server.admin("/healthz").text.hasPrefix("store: a read has taken")
+            }
+        }
+    }
+
     @Test func healthFollowsTheStore() async throws {
         try await RunningServer.run { server in
             #expect(try await server.admin("/healthz").text == "ok\n")

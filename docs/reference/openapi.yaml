@@ -9,8 +9,8 @@ info:
     until you get 200. No other status says that a payment has failed: an earlier try may have been accepted.
 
     Amounts are whole minor units, as strings: `"5200"` is CNY 52.00. Errors are problem details of RFC 9457.
-    A field that is `null` counts as absent. A repeated key is refused. A file, in XML or CSV, is sent as its bytes, with
-    any `Content-Type`.
+    A field that is `null` counts as absent. A repeated key is refused. A file, in XML or CSV, is sent as its bytes,
+    with any `Content-Type`.
 servers:
   - url: /
 security:
@@ -760,6 +760,7 @@ components:
         `referenceCollision`: another reference has the same sequence. Nothing is paid: take another reference.
         `billPaid`: another payment has paid the code's bill. `billClaimed`: one may still do so; try again later.
         `originalUnverified`: nobody here keeps the day of the original. Check it, and send `confirmUnverified`.
+        `possibleDuplicate`: this refund was sent with another date, and may be paid. Send that one again.
       content: *problem
     NotClosed:
       description: The window is not closed yet (`windowNotClosed`).

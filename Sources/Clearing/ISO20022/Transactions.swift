@@ -85,12 +85,7 @@ package struct CreditTransfer: Sendable {
     }
 
     /// The error for its first IBAN with wrong check digits, if there is one.
-    package var wrongIBAN: MessageError? {
-        let wrong = element.children.first { $0["Id"]?["IBAN"].map { !Customer.isIBAN($0.text) } == true }
-        return wrong.map {
-            MessageError(.invalidAccount, "the form or the check digits are wrong", at: "\(path)/\($0.name)/Id/IBAN")
-        }
-    }
+    package var wrongIBAN: MessageError? { element.wrongIBAN(at: path) }
 
     /// What the gateway keeps of it: the element in exclusive canonical XML.
     package func canonical() throws -> String { try element.canonical(.creditTransfer, at: path) }
@@ -161,6 +156,8 @@ package struct PaymentReturn: Sendable {
         element = field.element
     }
 
+    package var wrongIBAN: MessageError? { element.wrongIBAN(at: original.path) }
+
     package func canonical() throws -> String { try element.canonical(.paymentReturn, at: original.path) }
 }
 
@@ -204,6 +201,14 @@ package struct StatusEnquiry: Sendable {
 }
 
 extension XMLElement {
+    fileprivate func wrongIBAN(at path: @autoclosure () -> String) -> MessageError? {
+        if name == "IBAN", !Customer.isIBAN(text) {
+            return MessageError(.invalidAccount, "the form or the check digits are wrong", at: path())
+        }
+        for child in children { if let error = child.wrongIBAN(at: "\(path())/\(child.name)") { return error } }
+        return nil
+    }
+
     fileprivate func canonical(_ type: MessageType, at path: String) throws -> String {
         guard let text = self.in(type.namespace).canonical else {
             throw MessageError(.invalidFormat, "a namespace is no absolute URI", at: path)

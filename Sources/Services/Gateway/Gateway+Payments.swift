@@ -39,6 +39,10 @@ extension Gateway {
         }
         var submission = try order.submission(id, of: original, key: key)
         if let objection { submission.objection = objection }
+        // The ledger would take a partial refund again, if a clerk entered it once more after midnight.
+        if submission.objection == nil {
+            submission = try await bound([submission], to: [[SenderNames(payee).name(ofReturn: submission)]])[0]
+        }
         return try await respond(to: submission, with: client, wait: wait)
     }
 

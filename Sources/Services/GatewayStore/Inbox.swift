@@ -240,7 +240,7 @@ package final class Inbox: Sendable {
         }
     }
 
-    /// Whether events with ids of this business day were deleted, or had left the cluster before the inbox came to them.
+    /// Whether events with ids of this business day were deleted, or had left the cluster before the inbox got them.
     package func mayLack(_ day: BusinessDay, of participant: ParticipantID) async throws -> Bool {
         try await run { file in
             let statement = "SELECT day FROM gaps WHERE participant = $1 AND day >= $2"

@@ -68,7 +68,8 @@ actor GatewayLoad {
                 id: $0, kind: .bank, currency: Population.currency, netDebitCap: Limits.maximumNetDebitCap,
                 responseTimeout: 50)
         }
-        _ = try await workspace.shards(behind: workspace.change(banks.map { .participant($0) }))
+        let version = try await workspace.change(banks.map { .participant($0) } + [.standIn(Self.withStandIn, true)])
+        _ = try await workspace.shards(behind: version)
         try await workspace.addToGateway(Self.banks, standsIn: false)
         try await workspace.addToGateway([Self.withStandIn], standsIn: true)
         day = try workspace.topology().calendar.day(at: Clocks.wall())

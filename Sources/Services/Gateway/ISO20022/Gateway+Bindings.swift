@@ -53,7 +53,8 @@ extension Gateway {
         func object(at position: Int, to other: TransactionID?) {
             let first = other.map { " with the date \($0.day.compactText), as \($0.clearingReference)" } ?? ""
             submissions[position].objection = Problem(
-                .idConflict, "it was sent before\(first), and may be paid: send that transaction again, unchanged")
+                .possibleDuplicate,
+                "it was sent before\(first), and may be paid: send that transaction again, unchanged")
         }
         for (sender, own) in Dictionary(grouping: ids.indices, by: { ids[$0].debtor }) {
             let paid = try await paidOnOtherDays(own.map { submissions[$0] }, by: sender)

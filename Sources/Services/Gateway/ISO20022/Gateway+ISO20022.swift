@@ -60,16 +60,12 @@ extension Gateway {
                 [transfer.sender, transfer.receiver].allSatisfy { !agents.participants($0).isEmpty }
             }
         }
-        // The creditor gets all requests of a message at once, and needs time for each. A retry may have another timeout.
+        // The creditor gets all requests of a message at once, and needs time for each. The ledger lets a retry
+        // have another timeout.
         let timeout = Duration.milliseconds(30 * transfers.count)
         let submissions = try transfers.map { try submission($0, timeout: timeout, call, agents) }
         try Self.requireDistinct(submissions, paths: transfers.map(\.path))
-        for (transfer, id) in zip(transfers, submissions.map(\.record.id)) {
-            // The check must not hide the outcome of an id that is decided.
-            if let error = transfer.wrongIBAN, try await call.member(id.debtor).client.payment(id) == nil {
-                throw error
-            }
-        }
+        try await refuse(submissions, because: transfers.map(\.wrongIBAN), call)
         let names = zip(transfers, submissions).map { SenderNames($1.record.id.debtor).all(of: $0, in: messageID) }
         return try await statuses(of: bound(submissions, to: names), transfers.map(\.identification), wait: wait)
     }
@@ -108,6 +104,7 @@ extension Gateway {
     private func refund(_ returns: [PaymentReturn], _ call: Call, wait: Duration) async throws -> [TransactionStatus] {
         let submissions = try await returns.concurrentMap { try await self.submission($0, call) }
         try Self.requireDistinct(submissions, paths: returns.map(\.original.path))
+        try await refuse(submissions, because: returns.map(\.wrongIBAN), call)
         let references = returns.map { Identification(transaction: $0.reference) }
         let names = submissions.map { [SenderNames($0.record.id.debtor).name(ofReturn: $0)] }
         return try await statuses(of: bound(submissions, to: names), references, wait: wait)
@@ -131,6 +128,13 @@ extension Gateway {
             id: id, amount: amount.units, currency: amount.currency, text: TextForm.remittance.cleaned(refund.text))
         (message.original, message.iso20022) = (original.id, try refund.canonical())
         return try Submission(.refund(amount.units, of: original.record, id: id.transaction), message, key: key)
+    }
+
+    /// Throws the first error of a transaction that the ledger does not have. No check hides an outcome.
+    private func refuse(_ submissions: [Submission], because errors: [MessageError?], _ call: Call) async throws {
+        for case (let id, let error?) in zip(submissions.map(\.record.id), errors) {
+            if try await call.member(id.debtor).client.payment(id) == nil { throw error }
+        }
     }
 
     private static func requireDistinct(_ submissions: [Submission], paths: [String]) throws {
