@@ -86,7 +86,10 @@ package final class Gateway: Sendable {
 
     package var members: [ParticipantID: Member] {
         get { roster.withLock { $0 } }
-        set { roster.withLock { $0 = newValue } }
+        set {
+            roster.withLock { $0 = newValue }
+            protected.withLock { $0 = $0.filter { newValue[$0]?.standsIn == true } }
+        }
     }
 
     /// The business day by this machine's clock. No id or record may depend on it.
