@@ -36,7 +36,7 @@ lint: ## checks formatting, mutations, workflow and chart
 fix: ## formats the sources
 	@scripts/fix.sh
 
-docs: ## rewrites the references of commands and metrics
+docs: ## rewrites the references of commands and metrics, and the golden screens
 	@scripts/docs.sh
 
 release: ## a fully optimised archive for machines without Swift

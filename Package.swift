@@ -42,6 +42,7 @@ let sources: [Target] = [
     coldLibrary("Support/Configuration", imports: "ClearingModel", "Text", "Yams"),
     coldLibrary("Support/Faults", imports: "ClearingModel", "Configuration", "Text", "Yams"),
     library("Support/CommandSupport", imports: "CPlatform", "Text"),
+    coldLibrary("Support/Files", imports: "CommandSupport", "SystemPackage"),
 
     // Connections, and what every server process has: a log and an admin port.
     library("Network/TLS", imports: "COpenSSL", "ClearingModel", "Wire", "NIOCore", "NIOPosix"),
@@ -61,34 +62,40 @@ let sources: [Target] = [
     coldLibrary("Clearing/Codes", imports: "CQREncode", "ClearingModel", "Digests", "Text"),
     coldLibrary("Clearing/FX", imports: "ClearingModel", "ClientCore", "SQL", "Text", "Wire"),
     library("Clearing/ISO20022", imports: "CLibXML2", "ClearingModel", "Digests", "Settlement", "Text"),
+    coldLibrary(
+        "Clearing/Products", imports: "ClearingModel", "ClientCore", "Codes", "Settlement", "SuanpanClient", "Wire"),
 
     // The processes of a network.
     library(
-        "Services/Node", imports: "CPlatform", "ClearingModel", "Engine", "FileFormats", "HTTP", "LogStore", "Meters",
-        "Service", "TLS", "Text", "Wire", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"),
+        "Services/Node", imports: "CPlatform", "ClearingModel", "Engine", "FileFormats", "Files", "HTTP", "LogStore",
+        "Meters", "Service", "TLS", "Text", "Wire", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"),
     library("Services/GatewayModel", imports: "ClearingModel", "Codes", "Digests", "ISO20022", "Text"),
     library("Services/GatewayStore", imports: "ClearingModel", "ClientCore", "Digests", "SQL", "Wire", "DequeModule"),
     library(
         "Services/Gateway", imports: "CPlatform", "ClearingModel", "ClientCore", "Codes", "Digests", "Embedded", "FX",
-        "GatewayModel", "GatewayStore", "HTTP", "ISO20022", "Meters", "SQL", "Settlement", "SuanpanClient", "TLS",
-        "Text", "Wire", "DequeModule", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "ServiceLifecycle"),
+        "GatewayModel", "GatewayStore", "HTTP", "ISO20022", "Meters", "Products", "SQL", "Service", "Settlement",
+        "SuanpanClient", "TLS", "Text", "Wire", "DequeModule", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
+        "ServiceLifecycle"),
     coldLibrary(
-        "Services/Cards", imports: "ClearingModel", "HTTP", "Meters", "SQL", "SuanpanClient", "TLS", "Text", "Wire",
-        "DequeModule", "Logging", "NIOCore", "NIOPosix"),
+        "Services/Cards", imports: "ClearingModel", "HTTP", "Meters", "SQL", "Service", "SuanpanClient", "TLS", "Text",
+        "Wire", "DequeModule", "Logging", "NIOCore", "NIOPosix"),
     library("Services/ArchiveRows", imports: "ClearingModel", "ClientCore", "Text", "Wire"),
     coldLibrary(
-        "Services/Oversight", imports: "ArchiveRows", "ClearingModel", "ClientCore", "Digests", "Embedded", "Reports",
-        "SuanpanClient", "Text", "Wire", "NIOPosix", "Subprocess", "SystemPackage"),
+        "Services/Oversight", imports: "ArchiveRows", "ClearingModel", "ClientCore", "CommandSupport", "Digests",
+        "Embedded", "Files", "Reports", "SuanpanClient", "Text", "Wire", "NIOPosix", "Subprocess", "SystemPackage"),
 
     // What an operator does to a cluster.
     coldLibrary(
-        "Operations/LocalCluster", imports: "CPlatform", "ClearingModel", "ClientCore", "Codes", "CommandSupport",
-        "Configuration", "Digests", "FX", "Faults", "FileFormats", "Growth", "HTTP", "Settlement", "SuanpanClient",
-        "TLS", "Text", "Wire", "AsyncAlgorithms", "NIOCore", "NIOPosix", "ServiceLifecycle", "Subprocess",
-        "SystemPackage"),
+        "Operations/Workspace", imports: "ClearingModel", "Codes", "CommandSupport", "Configuration", "Digests", "FX",
+        "Faults", "FileFormats", "Files", "Settlement", "SuanpanClient", "TLS", "Text", "Wire"),
     coldLibrary(
-        "Operations/Admin", imports: "Backup", "ClearingModel", "ClientCore", "Growth", "HTTP", "ISO20022",
-        "LocalCluster", "Meters", "Settlement", "SuanpanClient", "Text", "Wire", "NIOCore", "NIOPosix", "SystemPackage"),
+        "Operations/Admin", imports: "Backup", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
+        "Files", "Growth", "HTTP", "ISO20022", "Meters", "Settlement", "SuanpanClient", "TLS", "Text", "Wire",
+        "Workspace", "AsyncAlgorithms", "SystemPackage"),
+    coldLibrary(
+        "Operations/GatewayProcess", imports: "Cards", "ClearingModel", "CommandSupport", "Configuration", "FX",
+        "Files", "Gateway", "GatewayStore", "HTTP", "ISO20022", "Service", "SuanpanClient", "TLS", "Workspace",
+        "Logging", "ServiceLifecycle"),
 
     // Independent checks of the core.
     library("Verification/Audit", imports: "CChecksum", "ClearingModel", "Text"),
@@ -102,29 +109,33 @@ let sources: [Target] = [
         "Verification/microbench", imports: "CPlatform", "ClearingModel", "Ledger", "LogStore", "Raft", "TLS", "Wire",
         "NIOCore"),
 
-    // Load, simulated parties and experiments.
-    library(
-        "Lab/Workload", imports: "CPlatform", "ClearingModel", "ClientCore", "SuanpanClient", "Text", "Wire",
-        "Histogram", "NIOCore", "NIOPosix"),
-    library(
-        "Lab/SimulatedBanks", imports: "ClearingModel", "ClientCore", "SuanpanClient", "Text", "Wire", "Workload",
-        "DequeModule", "NIOCore", "NIOPosix"),
+    // Local processes, load, simulated parties and experiments.
     coldLibrary(
-        "Lab/Experiments", imports: "Admin", "Audit", "ClearingModel", "ClientCore", "Configuration", "Embedded", "FX",
-        "Faults", "Growth", "HTTP", "LocalCluster", "Reports", "Settlement", "SuanpanClient", "Text", "Wire",
-        "Workload", "NIOCore", "ServiceLifecycle"),
+        "Lab/Supervisor", imports: "Admin", "CPlatform", "ClearingModel", "CommandSupport", "Configuration", "Faults",
+        "Files", "SuanpanClient", "Text", "Wire", "Workspace", "ServiceLifecycle", "Subprocess", "SystemPackage"),
+    library(
+        "Lab/Workload", imports: "CPlatform", "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "Text",
+        "Wire", "Histogram", "NIOCore", "NIOPosix"),
+    library(
+        "Lab/SimulatedBanks", imports: "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "Text", "Wire",
+        "Workload", "DequeModule", "NIOCore", "NIOPosix"),
     coldLibrary(
-        "Lab/Console", imports: "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Embedded", "Faults",
-        "Growth", "HTTP", "LocalCluster", "Reports", "Settlement", "SuanpanClient", "Text", "Wire", "Workload",
-        "NIOCore", "NIOHTTP1", "NIOPosix"),
+        "Lab/Experiments", imports: "Admin", "Audit", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
+        "Embedded", "FX", "Faults", "Files", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor",
+        "Text", "Wire", "Workload", "Workspace", "NIOCore", "ServiceLifecycle"),
+    coldLibrary(
+        "Lab/Console", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Embedded",
+        "Faults", "Files", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor", "Text", "Wire",
+        "Workload", "Workspace", "NIOCore", "NIOHTTP1", "NIOPosix"),
 
     // The program.
     coldLibrary(
         "CLI/Commands", imports: "Admin", "Audit", "Backup", "Cards", "ClearingModel", "ClientCore", "Codes",
-        "CommandSupport", "Configuration", "Console", "Embedded", "Experiments", "FX", "Faults", "Gateway",
-        "GatewayModel", "GatewayStore", "Growth", "HTTP", "ISO20022", "LocalCluster", "Node", "Oversight", "Reports",
-        "Service", "Settlement", "SimulatedBanks", "SuanpanClient", "TLS", "Text", "Wire", "Workload", "ArgumentParser",
-        "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "ServiceLifecycle", "Subprocess", "UnixSignals"),
+        "CommandSupport", "Configuration", "Console", "Embedded", "Experiments", "FX", "Faults", "Files",
+        "GatewayModel", "GatewayProcess", "Growth", "HTTP", "ISO20022", "Node", "Oversight", "Products", "Reports",
+        "SQL", "Service", "Settlement", "SimulatedBanks", "SuanpanClient", "Supervisor", "TLS", "Text", "Wire",
+        "Workload", "Workspace", "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1", "ServiceLifecycle", "Subprocess",
+        "UnixSignals"),
     program("CLI/suanpan", imports: "Commands"),
 
     example("Bank"),
@@ -138,6 +149,7 @@ let tests: [Target] = [
     testKit(
         "EngineTestKit", imports: "ClearingModel", "Engine", "Growth", "Ledger", "LogStore", "LogTestKit", "TestKit",
         "Wire"),
+    testKit("ToolTestKit", imports: "ClearingModel"),
 
     test(
         "AuditTests", imports: "Audit", "Backup", "ClearingModel", "FileFormats", "Ledger", "LogStore", "LogTestKit",
@@ -146,22 +158,23 @@ let tests: [Target] = [
     test("ClearingModelTests", imports: "ClearingModel"),
     test("ClientTests", imports: "ClearingModel", "ClientCore", "TestKit", "Wire"),
     test(
-        "ClusterTests", imports: "COpenSSL", "ClearingModel", "Digests", "Engine", "Meters", "Node", "SuanpanClient",
-        "TLS", "TestKit", "Text", "Wire", "NIOCore", "Yams"),
+        "ClusterTests", imports: "COpenSSL", "ClearingModel", "CommandSupport", "Digests", "Engine", "Meters", "Node",
+        "SuanpanClient", "TLS", "TestKit", "Text", "ToolTestKit", "Wire", "NIOCore", "Yams"),
     test("CodesTests", imports: "ClearingModel", "Codes", "Text"),
     test(
-        "CommandsTests", imports: "ClearingModel", "ClientCore", "Commands", "Experiments", "Faults", "LocalCluster",
-        "Settlement", "SuanpanClient", "Text", "Workload", "ArgumentParser"),
+        "CommandsTests", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Commands", "Experiments",
+        "Faults", "Settlement", "SuanpanClient", "Text", "Workload", "Workspace", "ArgumentParser"),
     test(
-        "ConsoleTests", imports: "ClearingModel", "ClientCore", "Configuration", "Console", "Embedded", "Faults",
-        "HTTP", "LocalCluster", "Reports", "Settlement", "SuanpanClient", "TestKit", "Wire", "Workload", "NIOCore"),
+        "ConsoleTests", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Console",
+        "Embedded", "Faults", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor", "TestKit", "ToolTestKit",
+        "Wire", "Workload", "Workspace", "NIOCore"),
     test("EmbeddedTests", imports: "Embedded"),
     test(
         "EngineTests", imports: "Backup", "ClearingModel", "ClientCore", "Engine", "EngineTestKit", "FileFormats",
         "Growth", "Ledger", "LogStore", "LogTestKit", "Meters", "Raft", "TestKit", "Wire"),
     test(
-        "ExperimentsTests", imports: "Audit", "ClearingModel", "Experiments", "Faults", "LocalCluster", "Reports",
-        "Settlement", "TestKit", "Text", "Wire", "Workload"),
+        "ExperimentsTests", imports: "Audit", "ClearingModel", "CommandSupport", "Experiments", "Faults", "Reports",
+        "Settlement", "TestKit", "Text", "ToolTestKit", "Wire", "Workload", "Workspace"),
     test(
         "FXTests", imports: "ClearingModel", "ClientCore", "FX", "GatewayStore", "Ledger", "SQL", "TestKit", "Text",
         "Wire"),
@@ -178,9 +191,6 @@ let tests: [Target] = [
     test("ISO20022Tests", imports: "ClearingModel", "ISO20022"),
     test("LedgerTests", imports: "ClearingModel", "Ledger", "TestKit", "Wire"),
     test(
-        "LocalClusterTests", imports: "ClearingModel", "Configuration", "Digests", "Faults", "FileFormats",
-        "LocalCluster", "TLS", "Text", "Wire"),
-    test(
         "LogStoreTests", isOptimised: true, imports: "ClearingModel", "FileFormats", "Ledger", "LogStore", "LogTestKit",
         "Raft", "TestKit", "Wire"),
     test(
@@ -189,12 +199,16 @@ let tests: [Target] = [
         "NodeTests", imports: "ClearingModel", "Engine", "FileFormats", "HTTP", "LogStore", "Meters", "Node", "Service",
         "TLS", "TestKit", "Text", "Wire", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"),
     test(
-        "OversightTests", imports: "ArchiveRows", "ClearingModel", "ClientCore", "Oversight", "Settlement", "Text",
-        "Wire"),
+        "OperationsTests", imports: "Admin", "ClearingModel", "CommandSupport", "Configuration", "Digests", "Faults",
+        "FileFormats", "Files", "Supervisor", "TLS", "Text", "ToolTestKit", "Wire", "Workspace"),
+    test(
+        "OversightTests", imports: "ArchiveRows", "ClearingModel", "ClientCore", "CommandSupport", "Oversight",
+        "Settlement", "Text", "ToolTestKit", "Wire"),
+    test("ProductsTests", imports: "ClearingModel", "Codes", "Products"),
     test("RaftTests", isOptimised: true, resources: [.copy("Scripts")], imports: "ClearingModel", "Raft", "Wire"),
     test(
         "SettlementTests", imports: "ClearingModel", "ClientCore", "ISO20022", "Ledger", "Settlement", "TestKit",
-        "Text", "Wire"),
+        "Text", "ToolTestKit", "Wire"),
     test(
         "SimulationTests", imports: "ClearingModel", "ClientCore", "Engine", "EngineTestKit", "FileFormats", "Ledger",
         "LogStore", "LogTestKit", "Raft", "Simulation", "TestKit", "Wire"),
@@ -203,8 +217,8 @@ let tests: [Target] = [
     test("TextTests", imports: "ClearingModel", "Text"),
     test("WireTests", imports: "CChecksum", "ClearingModel", "Wire"),
     test(
-        "WorkloadTests", imports: "ClearingModel", "ClientCore", "LocalCluster", "SimulatedBanks", "SuanpanClient",
-        "TLS", "TestKit", "Text", "Wire", "Workload", "NIOCore", "NIOPosix"),
+        "WorkloadTests", imports: "ClearingModel", "ClientCore", "CommandSupport", "SimulatedBanks", "SuanpanClient",
+        "TLS", "TestKit", "Text", "ToolTestKit", "Wire", "Workload", "Workspace", "NIOCore", "NIOPosix"),
 ]
 
 // MARK: - The package

@@ -21,6 +21,7 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Tests/Judges"))
 from gateway_messages import ADDRESS, DAY, batch, document, pacs008, suanpan, tls
 
 BANK, FLOODER, PORT = 3001, 17, int(ADDRESS.rsplit(":", 1)[1])

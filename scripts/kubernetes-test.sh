@@ -163,7 +163,7 @@ drain_two() {
 }
 
 renew_certificates() {
-    quietly suanpan cluster certificates --renew node-1 node-2 node-3
+    quietly suanpan cluster certificates renew node-1 node-2 node-3
     for node in 1 2 3; do await says event=certificates_reloaded kubectl logs "suanpan-node-$node-0"; done
 }
 

@@ -11,16 +11,16 @@ cd "$(dirname "$0")/.."
 # The slices besides `base`, each with the paths for whose change it is the best check.
 declare -A paths=(
     [simulation]='Sources/(Core|Verification)/|Tests/(Mutations|SimulationTests)/|scripts/mutations'
-    [nodes]='Sources/(Operations|Services/Node)/|Tests/ClusterTests/|cluster/(systemd|compose)/'
-    [payments]='Sources/(Clearing/(Settlement|Codes|FX)|Lab/SimulatedBanks)/'
+    [nodes]='Sources/(Operations|Lab/Supervisor|Services/Node)/|Tests/ClusterTests/|cluster/(systemd|compose)/'
+    [payments]='Sources/(Clearing/(Settlement|Codes|FX|Products)|Lab/SimulatedBanks)/'
     [timed]='Sources/(Network|Lab/Workload|Lab/Experiments/(Bench|Capacity))/'
     [examples]='Sources/CLI/'
     [chaos]='Sources/(Support/Faults|Lab/Experiments/(Books|Chaos|Runner))/|cluster/scenarios/|scripts/chaos'
-    [gateway]='Gateway|gateway|Cards|scripts/card|Support/SQL/|openapi'
-    [conformance]='ISO20022|scripts/conformance'
+    [gateway]='Gateway|gateway|Cards|Judges/card|Support/SQL/|openapi'
+    [conformance]='ISO20022|Judges/conformance'
     [fuzz]='Tests/Fuzzer/|scripts/fuzz|Support/Text/(JSON|CSV)|XMLReader|CardMessage|FrameDecoder'
-    [oversight]='Oversight|oversight|ArchiveRows|scripts/spark'
-    [monitoring]='Console|console|monitoring|Metrics|scripts/browser'
+    [oversight]='Oversight|oversight|ArchiveRows|Judges/spark'
+    [monitoring]='Console|console|monitoring|Metrics|Judges/browser'
     [library]='Sources/Client/|Tests/Consumer/|Package\.swift'
 )
 mapfile -t others < <(printf '%s\n' "${!paths[@]}" | sort)
@@ -59,18 +59,18 @@ run_slice() {
                 two-disks-lost all-cities-lost random
             ;;
         gateway)
-            step 'PostgreSQL, schemathesis, Chromium' scripts/gateway-test.sh
-            step 'the card link and pyiso8583' scripts/card-test.sh
+            step 'PostgreSQL, schemathesis, Chromium' Tests/Judges/gateway-test.sh
+            step 'the card link and pyiso8583' Tests/Judges/card-test.sh
             ;;
-        conformance) skip_code=77 step 'ISO 20022 samples (SUANPAN_TEST_DATA)' scripts/conformance.sh ;;
+        conformance) skip_code=77 step 'ISO 20022 samples (SUANPAN_TEST_DATA)' Tests/Judges/conformance.sh ;;
         fuzz) step 'the parsers under libFuzzer' scripts/fuzz.sh ;;
         oversight)
             step "the regulator's story" scripts/oversight.sh
-            step 'the rules on Spark' scripts/spark-test.sh
+            step 'the rules on Spark' Tests/Judges/spark-test.sh
             ;;
         monitoring)
-            step 'the console in Chromium' scripts/with-console.sh scripts/browser.py
-            step 'alerts in Prometheus' scripts/monitoring-test.sh
+            step 'the console in Chromium' scripts/with-console.sh Tests/Judges/browser.py
+            step 'alerts in Prometheus' Tests/Judges/monitoring-test.sh
             ;;
         library) step 'the library in another package' scripts/library-test.sh ;;
     esac

@@ -37,7 +37,7 @@ extension RealProcesses {
         }
         try cluster.mustRun(["agreement", "suspend", "\(number)"])
         #expect(try debit(1, by: number) == "debitDeclined")
-        try cluster.mustRun(["agreement", "suspend", "\(number)", "--end"])
+        try cluster.mustRun(["agreement", "reinstate", "\(number)"])
         #expect(try debit(1, by: number) == "accepted")
 
         // The agreement outlives the program that responds for the bank.
@@ -49,7 +49,7 @@ extension RealProcesses {
         let shown = try cluster.mustRun(["agreement", "show"])
         #expect(shown.out.hasSuffix("  rescinded\n") && shown.out.contains("\n\(number)  "), "\(shown)")
         let again = try cluster.run("agreement", "suspend", "\(number)")
-        #expect(again.code == 1 && again.error.contains("rescinded for ever"), "\(again)")
+        #expect(again.code == 1 && again.failure == .notAllowed, "\(again)")
 
         // The payer signs again, with another account, and the purchase goes on.
         let failed = try #require(try submit(700, by: number).json["id"] as? String)

@@ -13,8 +13,8 @@ extension RealProcesses {
         let backup = try cluster.start("backup", target)
         try backup.awaitWhileRunning("a current backup") { backup.error.contains("is current") }
         try load.awaitMore(seconds: 2)
-        let living = try cluster.run("cluster", "init", "--restore", target, "--accept-loss")
-        #expect(living.code == 1 && living.error.contains("Nothing was changed"), "\(living)")
+        let living = try cluster.run("cluster", "restore", target, "--accept-loss")
+        #expect(living.code == 1 && living.failure == .recoveryRefused, "\(living)")
 
         try cluster.mustRun(["cluster", "kill", "1,2,3"])
         load.interrupt()
@@ -25,14 +25,14 @@ extension RealProcesses {
         let file = URL(filePath: "\(target)/\(first)")
         let bytes = try Data(contentsOf: file)
         try (bytes.dropLast() + [~bytes.last!]).write(to: file)
-        let damaged = try cluster.run("cluster", "init", "--restore", target, "--accept-loss")
+        let damaged = try cluster.run("cluster", "restore", target, "--accept-loss")
         #expect(damaged.code != 0 && damaged.error.contains(first), "\(damaged)")
         #expect(try cluster.run("audit", "--backup", target).code == 1)
         try bytes.write(to: file)
-        let preview = try cluster.run("cluster", "init", "--restore", target)
+        let preview = try cluster.run("cluster", "restore", target)
         #expect(preview.code == 1 && preview.out.contains("the backup"), "\(preview)")
         // The new machines have other addresses than the backup knows.
-        try cluster.mustRun(["cluster", "init", "--restore", target, "--accept-loss", "--ports", "7000"])
+        try cluster.mustRun(["cluster", "restore", target, "--accept-loss", "--ports", "7000"])
         try cluster.upAgain()
         #expect(try cluster.run("cluster", "status").out.contains(" 7011 "))
 

@@ -49,7 +49,7 @@ extension RealProcesses {
         #expect(outcomes == ["reserved", "reserved", "reserved", "permissionLimitExceeded"])
         let listed = try cluster.mustRun(["participants", "reservations", "17"])
         #expect(listed.error.contains("3 payments reserved, CNY 156.00 in all"), "\(listed)")
-        let cancelled = try cluster.mustRun(["participants", "reservations", "17", "--instructing", "1", "--cancel"])
+        let cancelled = try cluster.mustRun(["participants", "cancel-reservations", "17", "--instructing", "1"])
         #expect(cancelled.error.contains("2 payments cancelled, CNY 104.00 in all"), "\(cancelled)")
         #expect(try cluster.mustRun(["participants", "position", "17", "--json"]).json["reserved"] as? Int == 5_200)
         try cluster.expectValidAudit()
@@ -190,7 +190,7 @@ extension RealProcesses {
         try add(
             "permissions.csv", "instructing,debtors,kinds,maximumAmountMinorUnits\n1,every bank,payments,500000000\n")
         try eventually("three participants answer") { try cluster.status().banks?.authorising == 3 }
-        try cluster.mustRun(["participants", "set", "1", "--certificate"])
+        try cluster.mustRun(["participants", "certify", "1"])
         let load = try cluster.run("load", "--rate", "200", "--duration", "2s", "--json")
         #expect(Load.ends.contains(load.code) && load.json["accepted"] as? Int ?? 0 > 200, "\(load)")
     }

@@ -32,7 +32,7 @@ extension RealProcesses {
         try block("remove", "20", "--token", String(token))
         #expect(try pay() == ["accepted"])
         let twice = try cluster.run("oversight", "block", "remove", "20", "--token", "-5")
-        #expect(twice.code != 0 && twice.error.contains("not blocked"), "\(twice)")
+        #expect(twice.code != 0 && twice.failure == .notFound, "\(twice)")
         try cluster.expectValidAudit()
 
         // The replica of the directory that is left has missed two changes, which some shards still have.

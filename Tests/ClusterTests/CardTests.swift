@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// The card link and the simulated issuer of a new cluster. scripts/card-test.sh tests the link under faults.
+/// The card link and the simulated issuer of a new cluster. Tests/Judges/card-test.sh tests the link under faults.
 extension RealProcesses {
     @Test func aForeignCardPays() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, banksAuthorise: true, gateways: 1, "--replicas", "1")
@@ -25,8 +25,8 @@ extension RealProcesses {
         #expect(try sell(number).body.contains("never a card number"))
         #expect(try sell("tok_visitor").json["status"] as? String == "accepted")
 
-        try cluster.run("gateway", "card-link").expect(1, "runs already")
-        try cluster.run("gateway", "card-link", "--close", id.replacing("sale", with: "1")).expect(1, "not unresolved")
+        #expect(try cluster.run("gateway", "card-link").failure == .alreadyRunning)
+        try cluster.run("gateway", "card-link", "close", id.replacing("sale", with: "1")).expect(1, "not unresolved")
         // The supervisor starts both again, and the refund waits for them.
         let victims = cluster.processes.filter { pid in
             let words = (try? String(contentsOfFile: "/proc/\(pid)/cmdline", encoding: .utf8))?.split(separator: "\0")
@@ -40,7 +40,7 @@ extension RealProcesses {
         }
         try eventually("a payment") { try pay("1.00").code == 0 }
         try eventually("the end of all rows") {
-            try cluster.mustRun(["gateway", "card-link", "--list"]).out.hasPrefix("all")
+            try cluster.mustRun(["gateway", "card-link", "list"]).out.hasPrefix("all")
         }
 
         let admin = try #require(cluster.text("prometheus-targets.json").firstMatch(of: /127\.0\.0\.2:[0-9]+/)).output
@@ -54,10 +54,10 @@ extension RealProcesses {
                 "certificates/card-issuer-3006.\(ending)",
                 String(contentsOfFile: "\(files)/gateway-server.\(ending)", encoding: .utf8))
         }
-        try cluster.mustRun(["cluster", "certificates", "--renew", "participant-3006"])
+        try cluster.mustRun(["cluster", "certificates", "renew", "participant-3006"])
         try eventually("the refusal") { cluster.text("logs/card-link.log").contains("hostname mismatch") }
         try pay("1.00").expect(1, "MS03")
-        try cluster.mustRun(["cluster", "certificates", "--renew", "card-issuer-3006"])
+        try cluster.mustRun(["cluster", "certificates", "renew", "card-issuer-3006"])
         try eventually("a payment") { try pay("1.00").code == 0 }
     }
 }

@@ -42,23 +42,23 @@ extension TimedProcesses {
         try load.awaitMore()
 
         let certificate = cluster.text("certificates/node-2.pem")
-        _ = try cluster.changeCertificates("--renew")
+        _ = try cluster.changeCertificates("renew")
         #expect(cluster.text("certificates/node-2.pem") != certificate)
         #expect(try cluster.onlyAuthority() == old)
         try load.awaitMore()
 
-        _ = try cluster.changeCertificates("--new-authority")
+        _ = try cluster.changeCertificates("new-authority")
         #expect(try cluster.onlyAuthority() != old)
         // After this time, the nodes have ended all connections with certificates of the old authority.
         try load.awaitMore(seconds: 8)
 
-        let revoked = try cluster.changeCertificates("--revoke", "participant-7")
+        let revoked = try cluster.changeCertificates("revoke", "participant-7")
         #expect(revoked.out.contains("revoked"), "\(revoked)")
         try load.awaitMore()
         let refused = try cluster.submit(Payment(instructing: 7, sequence: 1))
         // The payment has an --id, so an earlier try may have been accepted.
         #expect(refused.code == 2 && refused.error.contains("certificate revoked"), "\(refused)")
-        #expect(refused.error.contains("--renew participant-7"), "\(refused)")
+        #expect(refused.error.contains("renew participant-7"), "\(refused)")
 
         load.interrupt()
         let result = try load.finish()
@@ -73,7 +73,7 @@ extension TimedProcesses {
         try cluster.expectValid(journal: load.journal, acknowledged: lines)
 
         // Only the certificate is shut out, and not its holder.
-        _ = try cluster.changeCertificates("--renew", "participant-7")
+        _ = try cluster.changeCertificates("renew", "participant-7")
         let payment = Payment(instructing: 7, sequence: 1)
         #expect(try cluster.submit(payment).code == 0)
         try eventually("the subscriber is notified of the payment") { subscriber.out.contains("\(payment.id)") }
@@ -84,7 +84,7 @@ extension RealProcesses {
     @Test func aRevokedNodeIsCutOffUntilItHasANewCertificate() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2)
         defer { cluster.end() }
-        let revoked = try cluster.changeCertificates("--revoke", "node-3")
+        let revoked = try cluster.changeCertificates("revoke", "node-3")
         #expect(revoked.error.contains("node 3 is cut off from the other nodes"), "\(revoked)")
         try eventually("node 3 logs why") {
             cluster.log(of: 3).contains("event=refused_by_peer") && cluster.log(of: 3).contains("was revoked")
@@ -93,13 +93,13 @@ extension RealProcesses {
             try cluster.status().shards.allSatisfy { $0.leader != nil && $0.leader != 3 }
         }
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
-        let last = try cluster.changeCertificates("--revoke", "operator")
+        let last = try cluster.changeCertificates("revoke", "operator")
         #expect(last.error.contains("no operator is left"), "\(last)")
         // Node 3 counts too, although it was revoked before.
-        let second = try cluster.changeCertificates("--revoke", "node-2")
+        let second = try cluster.changeCertificates("revoke", "node-2")
         #expect(second.error.contains("nodes 2, 3 are cut off from the other nodes"), "\(second)")
         #expect(second.error.contains("will have no quorum"), "\(second)")
-        _ = try cluster.changeCertificates("--renew", "node-2", "node-3", "operator")
+        _ = try cluster.changeCertificates("renew", "node-2", "node-3", "operator")
         try cluster.awaitCaughtUp()
         _ = try cluster.onlyAuthority()
     }
@@ -109,7 +109,7 @@ extension RealProcesses {
         defer { cluster.end() }
         let old = try cluster.onlyAuthority()
         try cluster.pause(.node(2))
-        let first = try cluster.start("cluster", "certificates", "--new-authority")
+        let first = try cluster.start("cluster", "certificates", "new-authority")
         try eventually("two authorities at the same time") {
             guard first.isRunning else { throw Failure("\(try first.wait())") }
             return cluster.text("certificates/ca.pem").components(separatedBy: "BEGIN CERTIFICATE").count == 3
@@ -118,7 +118,7 @@ extension RealProcesses {
         first.end()
         #expect(first.error.contains("1 of 3") && !first.error.contains("2 of 3"), "\(first.error)")
         try cluster.resume(.node(2))
-        let second = try cluster.changeCertificates("--new-authority")
+        let second = try cluster.changeCertificates("new-authority")
         #expect(second.error.contains("3 of 3"), "\(second)")
         #expect(try cluster.onlyAuthority() != old)
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
@@ -151,23 +151,19 @@ extension RealProcesses {
             let refused = try cluster.run(["cluster", "certificates"] + flags)
             #expect(refused.code == code && refused.error.contains(text) && refused.out.isEmpty, "\(refused)")
         }
-        try expect(["--renew", "particpant-7"], 64, "no certificate 'particpant-7': did you mean 'participant-7'?")
-        try expect(["--renew", "ca"], 64, "--new-authority replaces it")
-        try expect(["--revoke"], 64, "--revoke needs names")
-        try expect(["node-1"], 64, "Add --renew or --revoke")
-        try expect(["--renew", "--revoke", "node-1"], 64, "give one of")
-        try expect(["--new-authority", "node-1"], 64, "leave out 'node-1'")
+        try expect(["renew", "particpant-7"], 64, "no certificate 'particpant-7': did you mean 'participant-7'?")
+        try expect(["renew", "ca"], 64, "'new-authority' replaces it")
 
         // Nobody accepts the certificates of an authority whose time is over.
         let ended = try CertificateAuthority(name: "ended", validity: .days(-10, -1))
         let lists = try ended.revoke(after: nil, at: CertificateValidity.days(-5, 0).notBefore)
         try cluster.replace("ca", with: ended.stored)
         try Data(lists).write(to: URL(fileURLWithPath: "\(cluster.path)/certificates/revoked.pem"))
-        try expect(["--renew", "node-1"], 78, "the certificate authority expired on")
+        try expect(["renew", "node-1"], 78, "the certificate authority expired on")
         try FileManager.default.removeItem(atPath: "\(cluster.path)/certificates/ca.key")
-        try expect(["--renew", "node-1"], 78, "ca.key is missing")
+        try expect(["renew", "node-1"], 78, "ca.key is missing")
         // A new authority does not need the old key.
-        _ = try cluster.changeCertificates("--new-authority")
-        _ = try cluster.changeCertificates("--renew", "node-1")
+        _ = try cluster.changeCertificates("new-authority")
+        _ = try cluster.changeCertificates("renew", "node-1")
     }
 }

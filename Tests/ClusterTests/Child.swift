@@ -1,4 +1,5 @@
 import Foundation
+import SuanpanCommandSupport
 
 /// How a command ended and what it said.
 struct Outcome {
@@ -7,6 +8,11 @@ struct Outcome {
     var code: Int32
     var out: String
     var error: String
+
+    /// The code of the failure that it has reported, as text or as JSON.
+    var failure: SuanpanCommandSupport.Failure.Code? {
+        error.firstMatch(of: /(?m)^(?:suanpan: \[|\{"code":")(\w+)/).flatMap { .init(rawValue: String($0.1)) }
+    }
 
     /// Standard output as one JSON object; empty where it is none.
     var json: [String: Any] { (try? JSONSerialization.jsonObject(with: Data(out.utf8))) as? [String: Any] ?? [:] }

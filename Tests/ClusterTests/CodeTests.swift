@@ -49,7 +49,7 @@ extension RealProcesses {
 
         // The payer has not seen the outcome, and runs the command again, but with another account.
         let mistaken = try cluster.run("qr", "pay", code, "--from", "17:09001", "--id", first)
-        #expect(mistaken.code == 1 && mistaken.error.contains("with this id was different"), "\(mistaken)")
+        #expect(mistaken.code == 1 && mistaken.failure == .idConflict, "\(mistaken)")
         // Without a bill, a code is for many purchases. Only --id says that this is the same one.
         let poster = try cluster.mustRun(["qr", "make", "--merchant", "5001", "--json"])
         let open = try #require(poster.json["code"] as? String)
@@ -60,7 +60,7 @@ extension RealProcesses {
         let sameTea = try cluster.run(buy + ["--amount", "3.00", "--id", id])
         #expect(sameTea.code == 0 && sameTea.json["status"] as? String == "duplicate", "\(sameTea)")
         let otherTea = try cluster.run(buy + ["--amount", "3.01", "--id", id])
-        #expect(otherTea.code == 1 && otherTea.error.contains("with this id was different"), "\(otherTea)")
+        #expect(otherTea.code == 1 && otherTea.failure == .idConflict, "\(otherTea)")
         #expect(try cluster.position(of: 17) == (1_999 + 300, 0))
 
         // A merchant scans the code of a payer: twice by mistake, and then another merchant.
@@ -71,13 +71,13 @@ extension RealProcesses {
         let twice = try cluster.run(pay + ["5.00"])
         #expect(twice.code == 0 && twice.json["status"] as? String == "duplicate", "\(twice)")
         let more = try cluster.run(pay + ["6.00"])
-        #expect(more.code == 1 && more.error.contains("was used for another payment") && more.out.isEmpty, "\(more)")
+        #expect(more.code == 1 && more.failure == .idConflict && more.out.isEmpty, "\(more)")
         #expect(try cluster.position(of: 18) == (500, 0))
 
         // Somebody else makes a code. Its digits are right, but no wallet has issued it.
         let forged = try cluster.run(
             "qr", "pay", "251000000000000000000009", "--merchant", "5001", "--amount", "5.00")
-        #expect(forged.code == 1 && forged.error.contains("have not issued this code"), "\(forged)")
+        #expect(forged.code == 1 && forged.failure == .invalidQRCode, "\(forged)")
         // The minute of a code is over. The wallet's memory has the latest time, in milliseconds after midnight.
         let second = try cluster.mustRun(["qr", "make", "--payer", "18:7", "--wallet", "2", "--json"])
         let old = try #require(second.json["code"] as? String)
@@ -118,7 +118,7 @@ extension RealProcesses {
         #expect(failed.code == 1 && failed.out.contains("then run 'suanpan qr pay"), "\(failed)")
         let id = String(try #require(failed.error.split(separator: " ").first))
         let resumed = try cluster.run("payment", "resume", id)
-        #expect(resumed.code == 1 && resumed.error.contains("was for a bill"), "\(resumed)")
+        #expect(resumed.code == 1 && resumed.failure == .notResumable, "\(resumed)")
         let (bank, other) = try (cluster.gateway(as: 3001), cluster.gateway(as: 3002))
         let read = try bank.post("/v1/codes/read", #"{"code": "\#(open.replacing("\"", with: "\\\""))"}"#)
         #expect(read.json["bill"] as? String == "INV-3" && read.json["day"] != nil, "\(read)")
@@ -153,6 +153,6 @@ extension RealProcesses {
         }
         #expect(read.error.contains("for other wallets"), "\(read)")
         let paid = try cluster.run("qr", "pay", code, "--from", "17:9001")
-        #expect(paid.code == 1 && paid.error.contains("for other wallets") && paid.out.isEmpty, "\(paid)")
+        #expect(paid.code == 1 && paid.failure == .invalidQRCode && paid.out.isEmpty, "\(paid)")
     }
 }

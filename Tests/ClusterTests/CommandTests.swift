@@ -1,39 +1,21 @@
 import Foundation
+import SuanpanToolTestKit
 import Testing
 
 /// What the commands say without a cluster: to people who mistype, to scripts and to shells.
 struct CommandTests {
     private func run(_ arguments: [String]) throws -> Outcome { try Outcome(of: [LocalCluster.binary()] + arguments) }
 
-    @Test(arguments: [
-        (["clutser", "up", "--detach"], "unknown command 'clutser' of 'suanpan': did you mean 'cluster'?"),
-        (["cluster", "staus"], "unknown command 'staus' of 'suanpan cluster': did you mean 'status'?"),
-        (["participant"], "unknown command 'participant' of 'suanpan': did you mean 'participants'?"),
-        (["window", "calendar", "shwo"], "did you mean 'show'?"),
-        (["help", "cluster", "staus"], "did you mean 'status'?"),
-        // The command exists, but below another one.
-        (["status", "--json"], "did you mean 'cluster status'?"),
-        (["position", "17"], "did you mean 'participants position'?"), (["refund"], "did you mean 'payment refund'?"),
-        // Nothing is similar.
-        (["cluster", "help"], "unknown command 'help' of 'suanpan cluster': choose one of up, create, "),
-        // The argument parser knows similar options by itself.
-        (["cluster", "up", "--nodse", "3"], "did you mean '--nodes'?"),
-        (["pay", "--amont", "5200"], "did you mean '--amount'?"),
-    ])
-    func aMistypedCommand(arguments: [String], says: String) throws {
-        let outcome = try run(arguments)
-        #expect(outcome.code == 64 && outcome.error.contains(says) && outcome.out.isEmpty, "\(outcome)")
-    }
-
-    @Test(arguments: [
-        (["cluster", "up", "--nodse", "3"], "unknown option '--nodse': did you mean '--nodes'?\n"),
-        (["cluster", "down", "3"], "unexpected argument '3': see 'suanpan cluster down --help'\n"),
-        (["cluster", "kill"], "missing expected argument '<target>': see 'suanpan cluster kill --help'\n  <target>  "),
-        (["cluster", "pause", "3", "--for", "soon"], "the value 'soon' is invalid for '--for <for>': see 'suanpan "),
-    ])
-    func errorsOfTheArgumentParserHaveTheCommonStyle(arguments: [String], says: String) throws {
-        let outcome = try run(arguments)
-        #expect(outcome.code == 64 && outcome.error.hasPrefix("suanpan: \(says)") && outcome.out.isEmpty, "\(outcome)")
+    /// To add a case, add its command to the golden file.
+    @Test func goldenMistakes() throws {
+        let golden = Golden("mistakes")
+        let screens = try golden.text().split(separator: "\n").filter { $0.hasPrefix("$ suanpan ") }.map { command in
+            let outcome = try run(command.split(separator: " ").dropFirst(2).map(String.init))
+            #expect(outcome.failure != nil && outcome.out.isEmpty, "\(outcome)")
+            return "\(command)\n\(outcome.error)exit \(outcome.code)\n"
+        }
+        #expect(!screens.isEmpty)
+        #expect(try golden.differences(from: screens.joined(separator: "\n")) == [])
     }
 
     @Test(arguments: [["--help"], ["help", "cluster", "up"], ["cluster"], ["cluster", "up", "--help"], ["--version"]])
@@ -79,110 +61,31 @@ struct CommandTests {
         #expect(outcome.code == 64 && outcome.error.contains(says) && outcome.out.isEmpty, "\(outcome)")
     }
 
-    /// Whatever shows data takes `--json` as a flag, and its errors never reach the JSON.
+    /// Whatever shows data takes `--json` as a flag, and its errors never reach standard output.
     @Test(arguments: [
         ["cluster", "status"], ["cluster", "recover"], ["cluster", "faults"], ["cluster", "certificates"],
         ["participants", "list"], ["window", "calendar"], ["load"], ["audit"], ["simulate", "bank"],
         ["payment", "17-1-20261123-1"],
         ["participants", "position", "17"], ["payment", "subscribe", "17"], ["payment", "refund", "17-1-20261123-1"],
         ["payment", "resume", "17-1-20261123-1"],
-        ["payment", "statistics"], ["oversight", "export"],
+        ["payment", "void", "17-1-20261123-1"], ["oversight", "export"],
         ["window"], ["window", "show", "1"], ["window", "positions", "1"], ["settle"], ["simulate", "central-bank"],
         ["window", "statement", "17", "--window", "1"], ["plan"], ["agreement", "show"],
         ["agreement", "sign", "--debtor", "17", "--instructing", "1"], ["exchange", "list"],
         [
-            "exchange", "pay", "--debtor", "17", "--instructing", "1", "--source-amount", "0.05", "--creditor", "33",
+            "exchange", "pay", "--debtor", "17", "--instructing", "1", "--source-amount", "0.05", "--merchant", "5001",
             "--amount",
             "0.01",
         ],
         ["pay", "--debtor", "17", "--instructing", "1", "--creditor", "2", "--amount", "52.00"],
     ])
-    func errorsAreNoJSON(arguments: [String]) throws {
+    func errorsAreJSONOnStandardError(arguments: [String]) throws {
         let outcome = try run(arguments + ["--json", "--dir", "/no/such/cluster"])
-        #expect(outcome.code == 69 && outcome.error.contains("cluster up") && outcome.out.isEmpty, "\(outcome)")
-    }
-
-    @Test func aPaymentShowsWhatItNeeds() throws {
-        let outcome = try run(["pay"])
-        #expect(outcome.code == 64 && outcome.out.isEmpty, "\(outcome)")
-        #expect(outcome.error.contains("missing: --debtor, --creditor, --amount\n"), "\(outcome)")
-        let example = "suanpan pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY"
-        #expect(outcome.error.contains("  \(example)\n"), "\(outcome)")
-    }
-
-    @Test(arguments: [
-        (["--id", "17-1-20261123-1", "--amount", "52.00"], "missing: --creditor\n"),
-        (["--id", "17"], "DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE, as in"),
-        (["--amount", "5200", "--currency", "CNY"], "write 5200.00 for CNY 5,200.00, or 52.00 for 5200 minor units"),
-        (["--amount", "0.00", "--currency", "CNY"], "--amount 0.00: out of range"),
-        (["--amount", "-5"], "--amount -5: give a positive number"),
-        (["--debtor", "17", "--amount", "1.00", "--creditor", "0"], "--creditor 0: participants are numbered"),
-        (["--debtor", "17", "--amount", "1.00", "--creditor", "021000021"], "with its clearing system"),
-        (["--kind", "gift"], "choose one of agreementDebit, "),
-        (["--currency", "1"], "The ISO 4217 code, as in CNY"),
-        (["--authorise", "--authorise-creditor"], "not both"),
-        (["--response-timeout", "3s"], "--response-timeout goes with --authorise"),
-        (["--authorise", "--response-timeout", "11m"], "'--response-timeout <response-timeout>': give 100ms to 10m"),
-        (["--authorise", "--wait", "soon"], "'--wait <wait>': give 0s to 24h"),
-    ])
-    func aPaymentThatCannotBe(arguments: [String], says: String) throws {
-        let outcome = try run(["pay"] + arguments)
-        #expect(outcome.code == 64 && outcome.error.contains(says) && outcome.out.isEmpty, "\(outcome)")
-    }
-
-    @Test(arguments: [
-        (["payment", "refund", "17"], "DEBTOR-INSTRUCTING-YYYYMMDD-REFERENCE, as in"),
-        (["payment", "refund", "17-1-20261123-1", "--id", "2"], "'2' is invalid for '--id <id>'"),
-        (["payment", "refund", "17-1-20261123-1", "--amount", "0.5", "--currency", "CNY"], "write 0.50"),
-        (["payment", "refund", "17-1-20261123-1", "--payee", "2"], "give --payee and --paid together"),
-        (["payment", "resume", "17-1-20261123-1", "--from", "18"], "BANK:ACCOUNT, as in"),
-        (["payment", "resume", "17-1-20261123-1", "--wait", "soon"], "'--wait <wait>': give 0s to 24h"),
-        (["load", "--resume", "2"], "--resume '2': give a share"),
-        (["load", "--resume", "0.5:luck"], "The kinds of guidance are fund, "),
-        (["load", "--resume", "0.5:fund:soon"], "--resume '0.5:fund:soon'"),
-    ])
-    func aPurchaseThatCannotGoOn(arguments: [String], says: String) throws {
-        let outcome = try run(arguments)
-        #expect(outcome.code == 64 && outcome.error.contains(says) && outcome.out.isEmpty, "\(outcome)")
-    }
-
-    @Test(arguments: [
-        (["agreement", "sign"], "--debtor"),
-        (["agreement", "sign", "--debtor", "0", "--instructing", "1"], "--debtor 0: participants are numbered"),
-        (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--until", "soon"], "as in 20271231"),
-        (
-            ["agreement", "sign", "--debtor", "17", "--instructing", "1", "--wait", "soon"],
-            "'--wait <wait>': give 0s to 24h"
-        ),
-        (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--id", "2"], "'2' is invalid for '--id <id>'"),
-        (["pay", "--kind", "payout", "--agreement", "5"], "--agreement goes with --kind agreementDebit"),
-    ])
-    func anAgreementThatCannotBe(arguments: [String], says: String) throws {
-        let outcome = try run(arguments)
-        #expect(outcome.code == 64 && outcome.error.contains(says) && outcome.out.isEmpty, "\(outcome)")
-    }
-
-    @Test(arguments: [
-        (["a", "b", "c"], "3 runs: name one, or two to compare them"), (["/no/such"], "there is no run in /no/such"),
-        (["/"], "there is no run in /"), (["/dev/null"], "/dev/null has no runs"),
-        (["/", "--output", "/no/such/report.html"], "--output /no/such/report.html cannot be written"),
-    ])
-    func aReportThatCannotBe(arguments: [String], says: String) throws {
-        let outcome = try run(["chaos", "report"] + arguments)
-        #expect([64, 78].contains(outcome.code) && outcome.error.contains(says) && outcome.out.isEmpty, "\(outcome)")
-    }
-
-    @Test(arguments: [
-        (["--slo", "20ms"], "such as p99=20ms"), (["--growth", "much"], "give 0% to 300%"),
-        (["--machine", "price=cheap"], "price="), (["--budget", "1s"], "give 10s to 24h"),
-        (["--out", "/no/such/run.json"], "--out /no/such/run.json cannot be written"),
-        (["--from", "/no/such.json"], "there is no run in /no/such.json"),
-        (["--from", "/dev/null"], "/dev/null has no runs"),
-        (["--from", "/dev/null", "--budget", "3m"], "leave out --budget"),
-    ])
-    func aPlanThatCannotBe(arguments: [String], says: String) throws {
-        let outcome = try run(["plan"] + arguments)
-        #expect([64, 78].contains(outcome.code) && outcome.error.contains(says) && outcome.out.isEmpty, "\(outcome)")
+        #expect(outcome.code == 69 && outcome.failure == .noCluster && outcome.out.isEmpty, "\(outcome)")
+        struct Report: Decodable { let next: [String] }
+        let line = try #require(outcome.error.split(separator: "\n").last)
+        let next = try JSONDecoder().decode(Report.self, from: Data(line.utf8)).next
+        #expect(next == ["suanpan cluster up --dir /no/such/cluster", "suanpan cluster list"])
     }
 
     @Test func aPlanOfAnotherVersion() throws {

@@ -164,7 +164,7 @@ extension RealProcesses {
         }
         let participants = "id,kind,currency,netDebitCapDecimal\n1,bank,CNY,100.00\n2,bank,CNY,100.00\n"
         try operate(["participants", "import", cluster.file("participants.csv", participants)])
-        try operate(["participants", "set", "1", "--certificate"])
+        try operate(["participants", "certify", "1"])
         try operate(["pay", "--debtor", "1", "--instructing", "1", "--creditor", "2", "--amount", "52.00"])
     }
 

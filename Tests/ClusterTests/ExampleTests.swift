@@ -121,7 +121,7 @@ private struct ExampleShell {
         let words = command.split(separator: " ").dropFirst()
         if words.starts(with: ["cluster", "up"]), !words.contains("--detach") { return "Send a payment" }
         if words.first == "console" { return "http://" }
-        if words.first == "gateway", !words.contains("add"), !words.contains("--list") { return "listening" }
+        if words.first == "gateway", !words.contains("add"), !words.contains("card-link") { return "listening" }
         if words.starts(with: ["simulate", "issuer"]) { return "listens" }
         if words.first == "backup", !words.contains("verify") { return "is current" }
         if words.first == "node" { return "node_waiting" }

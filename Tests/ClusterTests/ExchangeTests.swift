@@ -1,30 +1,38 @@
 import Foundation
+import SuanpanClearingModel
+import SuanpanClient
 import Testing
 
 /// The wallet 3003 pays euros to the FX provider's 3004, and its 3005 pays yuan to participant 2.
 extension RealProcesses {
-    @Test func theFXProviderIsKilledUnderExchangesAndRefunds() throws {
+    @Test func theFXProviderIsKilledUnderExchangesAndRefunds() async throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 2, banksAuthorise: true, gateways: 2, "--replicas", "1")
         defer { cluster.end() }
         _ = try cluster.provider()
-        let same = try cluster.run("exchange", "pay", "--debtor", "1", "--creditor", "2", "--amount", "1.00")
-        #expect(same.code == 1 && same.error.contains("have the same currency, CNY"), "\(same)")
-        let short = try cluster.startExchange("--source-amount", "9.99").wait()
-        #expect(short.code == 1 && short.out.contains("agreementMissing"), "\(short)")
+        let wallet = try await cluster.wallet()
+        defer { wallet.close() }
+        #expect(try await wallet.exchange(price: 999).outcome == .agreementMissing)
 
         // Each round pays twice, and refunds CNY 20.00 of two earlier payments. Its kill comes a little later.
         var legs: [String] = []
         for round in 0..<5 {
             let provider = try cluster.provider()
             let refunds = try legs.suffix(2).map { try cluster.start("payment", "refund", $0, "--amount", "20.00") }
-            let payers = try (0..<2).map { _ in try cluster.startExchange() }
-            while !payers[0].error.contains("submitting"), payers[0].isRunning { usleep(500) }
-            usleep(UInt32(round * round * 2_000))
+            for refund in refunds {
+                try eventually("the refund is on its way") { refund.error.contains("refunding") || !refund.isRunning }
+            }
+            let payers = (0..<2).map { _ in Task { try await wallet.exchange() } }
+            try await Task.sleep(for: .milliseconds(round * round * 2))
             kill(provider.pid, SIGKILL)
-            for child in refunds + payers {
+            for child in refunds {
                 let end = try child.wait()
                 try #require(end.code == 0, "\(end)")
-                legs += end.out.matches(of: /"id":"(3005-[-0-9]+)"/).map { String($0.1) }
+            }
+            for payer in payers {
+                let (outcome, leg) = try await payer.value
+                try #require(outcome == .accepted)
+                try eventually("the destination leg") { try cluster.run("payment", "\(leg)").code == 0 }
+                legs.append("\(leg)")
             }
             try eventually("another provider") { try cluster.provider().pid != provider.pid }
         }
@@ -45,7 +53,7 @@ extension RealProcesses {
         let id = String(try #require(list.out.firstMatch(of: /owed +source +(\S+)/)).1)
         try cluster.mustRun(["participants", "set", "3003", "--status", "active"])
         // The provider would try again by itself, within a minute.
-        try eventually("no refund is on its way") { try cluster.run("exchange", "resolve", id, "--refund").code == 0 }
+        try eventually("no refund is on its way") { try cluster.run("exchange", "resolve", "refund", id).code == 0 }
         try eventually("the debt is paid") { try cluster.position(of: 3003) == (10_000, 7 * 258 + 1_000) }
 
         // Without its file no provider runs, and nobody pays.
@@ -54,9 +62,7 @@ extension RealProcesses {
         for number in 1...2 {
             try eventually("the error") { cluster.text("logs/gateway-\(number).log").contains("sqlite is missing") }
         }
-        let alone = try cluster.run(
-            "exchange", "pay", "--creditor", "2", "--amount", "7.75", "--response-timeout", "1s")
-        #expect(alone.code == 1 && alone.out.contains("creditorTimeout"), "\(alone)")
+        #expect(try await wallet.exchange(timeout: .seconds(1)).outcome == .creditorTimeout)
         #expect(try cluster.run("exchange", "list").error.contains("is no cache"))
 
         // A new file learns what the cluster still keeps, and pays nothing twice.
@@ -75,11 +81,12 @@ extension RealProcesses {
 }
 
 extension LocalCluster {
-    /// CNY 77.50 cost EUR 10.00.
-    fileprivate func startExchange(_ options: String...) throws -> Child {
-        try start(
-            ["exchange", "pay", "--creditor", "2", "--amount", "77.50", "--response-timeout", "30s", "--json"] + options
-        )
+    /// The wallet needs no gateway this way, because the test kills them.
+    fileprivate func wallet() async throws -> SuanpanClient {
+        let files = "\(path)/certificates"
+        return try await SuanpanClient.connect(
+            to: [node(1).address], authority: "\(files)/ca.pem", certificate: "\(files)/participant-3003.pem",
+            key: "\(files)/participant-3003.key")
     }
 
     /// Waits until exactly one gateway runs the provider.
@@ -98,5 +105,18 @@ extension LocalCluster {
     /// The states of all exchanges, sorted.
     fileprivate func exchanges() throws -> [String] {
         try run("exchange", "list", "--json").out.matches(of: /"state":"(\w+)"/).map { String($0.1) }.sorted()
+    }
+}
+
+extension SuanpanClient {
+    /// CNY 77.50 cost EUR 10.00. Returns the outcome of the source leg, and the id of the destination leg.
+    fileprivate func exchange(price: UInt64 = 1_000, timeout: Duration = .seconds(30)) async throws -> (
+        outcome: SuanpanClearingModel.Outcome?, leg: TransactionID
+    ) {
+        let id = try await newID(debtor: ParticipantID(3003), instructing: ParticipantID(3003))
+        let order = ExchangeOrder(amount: 7_750, payee: ParticipantID(2), provider: ParticipantID(3005))
+        _ = try await submit(
+            .sourceLeg(id, paying: price, currency: 978, to: ParticipantID(3004), for: order, timeout: timeout))
+        return (try await finalOutcome(of: id, within: .seconds(40)).outcome, id.destinationLeg(by: order.provider))
     }
 }

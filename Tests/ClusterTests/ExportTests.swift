@@ -19,7 +19,7 @@ extension RealProcesses {
             try cluster.kill(.node(victim))
             if kill == 0 {
                 let second = try cluster.run("oversight", "export", "--once")
-                #expect(second.code == 1 && second.error.contains("another exporter"), "\(second)")
+                #expect(second.code == 1 && second.failure == .archive, "\(second)")
             }
             let seen = exporter.out.count
             try exporter.awaitWhileRunning("a window") { exporter.out.dropFirst(seen).contains("complete") }
@@ -42,7 +42,7 @@ extension RealProcesses {
         let python = try cluster.launch(["\(CommandHelp.repository)/scripts/python.sh"]).wait(seconds: 300)
         let judge = [
             python.out.trimmingCharacters(in: .newlines) + "/python",
-            "\(CommandHelp.repository)/scripts/judge-export.py",
+            "\(CommandHelp.repository)/Tests/Judges/judge-export.py",
             try LocalCluster.binary(), cluster.directory, load.journal,
         ]
         let verdict = try cluster.launch(judge).wait(seconds: 180)
@@ -68,10 +68,9 @@ extension RealProcesses {
         try cluster.expectErrorsOfTheExport()
         try cluster.mustRun(["oversight", "export", "--until-window", "1"])
         let questions = [
-            ["payment", "\(paid.id)"], ["window", "statement", "2", "--window", "1"], ["payment", "statistics"],
+            ["payment", "\(paid.id)"], ["window", "statement", "2", "--window", "1"],
         ]
         let answers = try questions.map { try cluster.mustRun($0).out }
-        #expect(answers[2].hasPrefix("1 purchase failed: 1 resumed, 1 recovered"), "\(answers[2])")
 
         for jump: UInt16 in 1...2 {
             try cluster.mustRun(["cluster", "clock", "1", "--ahead", "120h"])
@@ -84,6 +83,13 @@ extension RealProcesses {
             let again = try cluster.mustRun(question)
             #expect(again.out == answer && again.error.contains("read from the archive"), "\(again)")
         }
+
+        // The ledger would believe a wrong amount, so the archive must contradict it.
+        let refund = ["payment", "refund", "\(paid.id)"]
+        #expect(try cluster.run(refund + ["--payee", "2", "--paid", "99.99"]).failure == .usage)
+        #expect(try cluster.run("payment", "refund", "\(failed.id)").failure == .notRefundable)
+        let refunded = try cluster.run(refund + ["--json"])
+        #expect(refunded.json["outcome"] as? String == "accepted", "\(refunded)")
 
         // This exporter comes too late.
         let late = ["--archive", "\(cluster.root)/late"]

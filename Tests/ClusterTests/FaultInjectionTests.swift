@@ -88,7 +88,7 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "restart", "3", "--allow-faults"])
         try cluster.mustRun(["cluster", "disk", "3", "--stall"])
         let other = try cluster.run("cluster", "clock", "1", "--ahead", "3s")
-        #expect(other.error.contains("fault injection is disabled on node 1"), "\(other)")
+        #expect(other.failure == .faultsDisabled, "\(other)")
     }
 
     @Test func oneBankFailsAndReturns() throws {

@@ -57,7 +57,7 @@ struct GatewayConsentTests {
         #expect(try pay("d", from: "null") == "accountMissing" && pay("a", from: "null") == "accepted")
         #expect(try other.refund(bank.id("b"), as: other.id("back")).json["outcome"] as? String == "accepted")
         #expect(try bank.refund(other.id("back"), as: bank.id("forth")).status == 422)
-        #expect(try cluster.run(["payment", "refund", other.id("back")]).error.contains("is a refund itself"))
+        #expect(try cluster.run(["payment", "refund", other.id("back")]).failure == .notRefundable)
 
         let cut = "date,reference,creditor,account,name,amountDecimal\n\(day),cut,3001,7,A,52"
         let statuses = try ["", "?total=5200.00", "?total=52.00", ""].map {
@@ -70,7 +70,7 @@ struct GatewayConsentTests {
 
         // A gateway that starts refuses an older revocation list.
         let lists = cluster.text("certificates/revoked.pem")
-        try cluster.mustRun(["cluster", "certificates", "--revoke", "participant-3002"])
+        try cluster.mustRun(["cluster", "certificates", "revoke", "participant-3002"])
         try eventually("the revocation") { try other.get("/v1/windows").status == 0 }
         try lists.write(toFile: "\(cluster.path)/certificates/revoked.pem", atomically: true, encoding: .utf8)
         let started = try cluster.run(["gateway", "--number", "2", "--port", "0"])

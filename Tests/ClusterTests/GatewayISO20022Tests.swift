@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Banks that speak ISO 20022, with curl. xmllint reads the replies, and scripts/conformance.sh validates them.
+/// Banks that speak ISO 20022, with curl. xmllint reads the replies, and Tests/Judges/conformance.sh validates them.
 struct GatewayISO20022Tests {
     @Test func anXMLBankAndAJSONBankPayEachOther() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 2, gateways: 1, "--replicas", "1")

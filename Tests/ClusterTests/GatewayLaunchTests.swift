@@ -19,12 +19,12 @@ extension RealProcesses {
         #expect(try cluster.mustRun(["payment", id]).out.hasPrefix("\(id)  accepted"))
         try cluster.mustRun(["payment", "refund", id, "--amount", "2.00"])
         let bank = try cluster.gateway(as: 3001)
-        try cluster.run("payment", bank.id("late"), "--void").expect(1, "voided")
+        try cluster.run("payment", "void", bank.id("late")).expect(1, "voided")
         #expect(try bank.pay("late").json["status"] as? String == "rejected")
         // Another payment has the sequence of this reference.
         let taken = try #require(try cluster.run("payment", bank.id("twin"), "--json").json["id"] as? String)
         try cluster.mustRun(["pay", "--id", taken, "--creditor", "3002", "--amount", "1.00"])
-        for command in [[bank.id("twin")], [bank.id("twin"), "--void"], ["refund", bank.id("twin")]] {
+        for command in [[bank.id("twin")], ["void", bank.id("twin")], ["refund", bank.id("twin")]] {
             let outcome = try cluster.run(["payment"] + command)
             #expect(outcome.code != 0 && outcome.error.contains("belongs to another reference"), "\(outcome)")
         }
@@ -46,7 +46,7 @@ extension RealProcesses {
     @Test func participantsJoinAGatewayThatRuns() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, banksAuthorise: true, gateways: 1, "--replicas", "1")
         defer { cluster.end() }
-        try cluster.run("gateway", "add", "99").expect(1, "there is no participant 99")
+        #expect(try cluster.run("gateway", "add", "99").failure == .unknownParticipant)
         try cluster.run("gateway", "add", "Hill", "--sponsor", "17").expect(64, "--net-debit-cap")
         let rural = ["gateway", "add", "Hill Rural Bank", "--sponsor", "17", "--net-debit-cap", "500.00", "--json"]
         for _ in 0..<2 { #expect(try cluster.mustRun(rural).json["participant"] as? Int == 17 + 1 << 20) }
@@ -70,10 +70,10 @@ extension RealProcesses {
         try cluster.put("gateway.yaml", good.replacing("  - {id: 18, standIn: false}\n", with: ""))
         try eventually("the end of participant 18") { try bank.pay("2").status == 403 }
 
-        try cluster.mustRun(["cluster", "certificates", "--new-authority"])
+        try cluster.mustRun(["cluster", "certificates", "new-authority"])
         let other = try cluster.gateway(as: 3001)
         try eventually("the new authority") { try other.pay("3").json["status"] as? String == "accepted" }
-        try cluster.mustRun(["cluster", "certificates", "--revoke", "participant-3001"])
+        try cluster.mustRun(["cluster", "certificates", "revoke", "participant-3001"])
         try eventually("the revocation") { try other.get("/v1/caller").status == 0 }
     }
 
@@ -83,7 +83,7 @@ extension RealProcesses {
         var bank = try cluster.gateway(as: 3001)
         #expect(try bank.pay("1").status == 200)
         let port = String(try #require(bank.address.split(separator: ":").last))
-        try cluster.run("gateway").expect(1, "gateway 1 runs already")
+        #expect(try cluster.run("gateway").failure == .alreadyRunning)
         try cluster.run("gateway", "--number", "2", "--port", port).expect(78, "give another --port")
         let secret = try cluster.run("gateway", "--store", "mysql://u:secret@h/d")
         #expect(secret.code == 64 && !secret.error.contains("secret"), "\(secret)")
@@ -93,7 +93,7 @@ extension RealProcesses {
         let read = try bank.get("/v1/payments/\(bank.id("1"))")
         #expect(read.json["text"] as? String == "rent", "the gateways share their messages: \(read)")
         try cluster.down()
-        try cluster.run("cluster", "purge").expect(1, "a gateway still runs")
+        #expect(try cluster.run("cluster", "purge").failure == .alreadyRunning)
 
         // Another machine has only these files. Its gateway starts before the nodes.
         let machine = "\(cluster.root)/machine"

@@ -54,7 +54,7 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 3, shards: 1)
         defer { cluster.end() }
         func expectRefusal(_ reason: String, _ outcome: Outcome, sourceLocation: SourceLocation = #_sourceLocation) {
-            let isRefused = outcome.code == 1 && outcome.error.contains(reason)
+            let isRefused = outcome.failure == .mapChangeRefused && outcome.error.contains(reason)
             #expect(isRefused, "\(outcome)", sourceLocation: sourceLocation)
             let isClean = (cluster.text("node-4/node.yaml") + cluster.text("certificates/node-4.pem")).isEmpty
             #expect(isClean && cluster.processes.count == 4, sourceLocation: sourceLocation)
@@ -73,7 +73,7 @@ extension RealProcesses {
         let second = try cluster.holding("certificates/lock") {
             let second = try cluster.start("cluster", "add-node")
             try second.awaitWhileRunning("the preview") { second.out.contains("new") }
-            try cluster.mustRun(["cluster", "rebalance", "--dead-after", "1h"])
+            try cluster.mustRun(["cluster", "dead-after", "1h"])
             return second
         }
         expectRefusal("another operator", try second.wait())
@@ -81,7 +81,7 @@ extension RealProcesses {
         // A spare that somebody else starts, in the city of node 3.
         let (city, port) = (try cluster.node(3).city, try cluster.node(3).listener.port)
         let flags = ["--address", "127.77.9.1:\(port + 4)", "--city", city, "--no-rebalance"]
-        let prepared = try cluster.mustRun(["cluster", "add-node", "--prepare"] + flags)
+        let prepared = try cluster.mustRun(["cluster", "prepare-node"] + flags)
         #expect(prepared.out.contains("suanpan cluster add-node --id 4"), "\(prepared)")
         _ = try cluster.launch([LocalCluster.binary(), "node", "--config", "\(cluster.directory)/node-4/node.yaml"])
         try eventually("the spare is added") { try cluster.run(["cluster", "add-node"] + flags).code == 0 }
@@ -94,11 +94,11 @@ extension RealProcesses {
         try rebalance.awaitWhileRunning("the blocker") { rebalance.error.contains("waits for node 3") }
         rebalance.signal(SIGINT)
         let interrupted = try rebalance.wait()
-        #expect(interrupted.code == 130 && interrupted.error.contains("rebalance --cancel"), "\(interrupted)")
+        #expect(interrupted.code == 130 && interrupted.error.contains("cancel-rebalance"), "\(interrupted)")
         try eventually("the status says why") { try cluster.run("cluster", "status").out.contains("waits for node 3") }
-        #expect(try cluster.mustRun(["cluster", "rebalance", "--cancel"]).out.contains("cancelled"))
+        #expect(try cluster.mustRun(["cluster", "cancel-rebalance"]).out.contains("cancelled"))
 
-        try cluster.mustRun(["cluster", "rebalance", "--dead-after", "2s"])
+        try cluster.mustRun(["cluster", "dead-after", "2s"])
         let healed = try cluster.mustRun(["cluster", "status", "--wait", "50s"])
         #expect(healed.out.contains(/dead +node 3/), "\(healed)")
         try eventually("topology.yaml follows") { !cluster.text("topology.yaml").contains(/nodes: \[.*3.*\]/) }

@@ -77,7 +77,7 @@ extension RealProcesses {
         }
         #expect(try down.wait().code == 0)
         let restarted = try restart.wait()
-        #expect(restarted.code == 69 && restarted.error.contains("does not run"), "\(restarted)")
+        #expect(restarted.code == 69 && restarted.failure == .notRunning, "\(restarted)")
         let left = try first.wait()
         #expect(left.code == 0 && left.error.contains("another command has stopped the cluster"), "\(left)")
         #expect(cluster.processes.isEmpty)

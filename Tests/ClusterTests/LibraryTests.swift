@@ -10,7 +10,7 @@ extension TimedProcesses {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2)
         defer { cluster.end() }
         try cluster.giveTimeToAnswer(17...17)
-        try cluster.mustRun(["participants", "set", "17", "--certificate"])
+        try cluster.mustRun(["participants", "certify", "17"])
         func example(_ name: String, as participant: Int) throws -> Child {
             let program = try URL(fileURLWithPath: LocalCluster.binary()).deletingLastPathComponent().path + "/\(name)"
             // Into a file, `print` would keep its lines until the program ends.

@@ -190,7 +190,7 @@ final class LocalCluster {
     func kill(_ target: Target) throws {
         try eventually("the kill of \(target)") {
             let outcome = try run("cluster", "kill", "\(target)")
-            guard outcome.code == 0 || outcome.error.contains("has no leader now") else { throw Failure("\(outcome)") }
+            guard outcome.code == 0 || outcome.failure == .noSuchTarget else { throw Failure("\(outcome)") }
             return outcome.code == 0
         }
     }

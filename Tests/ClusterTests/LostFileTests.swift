@@ -76,11 +76,11 @@ extension RealProcesses {
         try eventually("the fork in the status") { try cluster.run("cluster", "status").out.contains("has forked") }
         #expect(try !cluster.run("cluster", "status").out.contains("wipe"))
         #expect(try cluster.metrics(of: 2).keys.contains { $0.hasPrefix("suanpan_fork_index") })
-        #expect(try cluster.run("cluster", "restart", "1", "--wipe").error.contains("only copy"))
+        #expect(try cluster.run("cluster", "restart", "1", "--wipe").failure == .wouldLoseData)
         try pay(14...14)
         try cluster.mustRun(["window", "cut-off"])
         let refused = try cluster.run("settle")
-        #expect(refused.code != 0 && refused.error.contains("forked"), "\(refused)")
+        #expect(refused.code != 0 && refused.failure == .forked, "\(refused)")
         let branches = try cluster.run("audit", "--json").json["branches"] as? [[String: Any]]
         #expect(branches?.map { ($0["payments"] as? [Any])?.count } == [4, 10])
 

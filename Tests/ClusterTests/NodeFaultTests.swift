@@ -45,7 +45,7 @@ extension TimedProcesses {
 
         // Neither another operator nor an old request ends it.
         try await cluster.send(lease)
-        let other = await #expect(throws: ClientError.self) {
+        let other = await #expect(throws: NodeError.self) {
             try await cluster.send(FaultLease(NodeFaults(), owner: 2))
         }
         #expect(other?.description.contains("another command injects faults now") == true)
@@ -63,10 +63,10 @@ extension TimedProcesses {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
         for subject in [NodeRequest.Subject.fault, .crash] {
-            let error = await #expect(throws: ClientError.self) { try await cluster.send(subject) }
+            let error = await #expect(throws: NodeError.self) { try await cluster.send(subject) }
             #expect(error?.description.contains("fault injection is disabled") == true)
         }
-        let regulator = await #expect(throws: ClientError.self) { try await cluster.send(.events, as: "regulator") }
+        let regulator = await #expect(throws: NodeError.self) { try await cluster.send(.events, as: "regulator") }
         #expect(regulator?.description.contains("only an operator") == true)
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
         #expect(try cluster.faults(of: 1) == nil)
@@ -125,8 +125,8 @@ extension LocalCluster {
         let (listener, cluster) = (
             try node(1).listener, try #require(report(of: node(1)).flatMap { ClusterID($0.cluster) })
         )
-        _ = try await NodeRequest(subject, argument, to: NodeID(1))
-            .sendOnce(to: listener.address, port: Int(listener.port), of: cluster, credentials, timeout: .seconds(10))
+        let endpoint = NodeEndpoint(host: listener.address, port: Int(listener.port), of: cluster) { credentials }
+        _ = try await endpoint.send(NodeRequest(subject, argument, to: NodeID(1)), within: .seconds(10))
     }
 
     fileprivate func faults(of node: Int) throws -> NodeFaultReport? { try report(of: self.node(node))?.faults }

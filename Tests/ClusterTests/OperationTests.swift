@@ -51,16 +51,16 @@ extension RealProcesses {
         nodes.append(try start(3))
         try cluster.mustRun(["cluster", "init"])
         try eventually("a link") { nodes.contains { $0.error.contains("event=peer_connected") } }
-        try expectRefusal("the cluster exists", "init")
+        #expect(try cluster.run("cluster", "init").failure == .alreadyFounded)
         // The nodes know it too.
         try cluster.put("cluster.json", unfounded)
-        try expectRefusal("the cluster exists", "init")
+        #expect(try cluster.run("cluster", "init").failure == .alreadyFounded)
 
         try stop(nodes)
         for node in 1...3 { try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data") }
         try expectRefusal("no node has its data any more", code: 78, "up", "--detach")
         nodes = try [1, 2, 3].map(start)
-        try expectRefusal("never founded again", "init")
+        #expect(try cluster.run("cluster", "init").failure == .alreadyFounded)
         try stop(nodes)
         for node in 1...3 { #expect(cluster.text("node-\(node)/data/identity").isEmpty) }
     }
@@ -73,7 +73,7 @@ extension RealProcesses {
         try cluster.kill(.node(2))
         let id = "\(Payment(sequence: 7).id)"
         let payment = ["pay"] + Payment(sequence: 7).arguments
-        for arguments in [["payment", id], ["payment", id, "--void"], payment] {
+        for arguments in [["payment", id], ["payment", "void", id], payment] {
             let outcome = try cluster.run(arguments + ["--timeout", "2s"])
             #expect(outcome.code == 2, "\(outcome)")
             #expect(outcome.out.contains("may have been accepted") && !outcome.out.contains("free"), "\(outcome)")

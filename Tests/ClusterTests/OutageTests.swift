@@ -23,7 +23,7 @@ extension RealProcesses {
         let waiting = try cluster.node(2).adminPort
         try eventually("node 2 is not ready") { (try? HTTP.get("/healthz", port: waiting).status) == 503 }
         let refused = try cluster.run("cluster", "recover")
-        #expect(refused.code == 1 && refused.error.contains("nothing was changed"), "\(refused)")
+        #expect(refused.code == 1 && refused.failure == .notConfirmed, "\(refused)")
         #expect(refused.out.contains("node 3"), "\(refused)")
         #expect(try cluster.status().shards.allSatisfy { $0.leader == nil })
 
@@ -114,7 +114,7 @@ extension RealProcesses {
         }
         let before = identity(3)
         let refused = try cluster.run("cluster", "restart", "3", "--wipe")
-        #expect(refused.code == 1 && refused.error.contains("without node 3"), "\(refused)")
+        #expect(refused.code == 1 && refused.failure == .wouldLoseData, "\(refused)")
         #expect(before != nil && identity(3) == before)
 
         try cluster.restart(.node(2))

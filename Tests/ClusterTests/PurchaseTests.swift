@@ -46,12 +46,6 @@ extension RealProcesses {
         #expect(both.allSatisfy { $0.code == 0 } && both[0].json["id"] as? String == both[1].json["id"] as? String)
         #expect(try cluster.position(of: 18).debits + cluster.position(of: 20).debits == 2 * 5_200)
 
-        let statistics = try cluster.run("payment", "statistics", "--json")
-        #expect(statistics.json["failed"] as? Int == 2 && statistics.json["recovered"] as? Int == 2, "\(statistics)")
-        let rows = statistics.json["rows"] as? [[String: Any]] ?? []
-        #expect(rows.map { $0["bank"] as? Int } == [19], "\(statistics)")
-        let text = try cluster.mustRun(["payment", "statistics"]).out
-        #expect(text.hasPrefix("2 purchases failed: 2 resumed, 2 recovered\n"), "\(text)")
         for bank in banks { #expect(bank.isRunning) }
         try cluster.expectValidAudit()
     }
@@ -89,7 +83,7 @@ extension RealProcesses {
         let (first, second) = (payments[0].id, payments[1].id)
         try cluster.send([.note(first, resumedBy: second), .note(second, resumedBy: first)])
         let resumed = try cluster.run("payment", "resume", "\(first)")
-        #expect(resumed.code == 1 && resumed.error.contains("in a cycle"), "\(resumed)")
+        #expect(resumed.code == 1 && resumed.failure == .notResumable, "\(resumed)")
     }
 
     @Test func refundsNeverExceedThePayment() throws {
@@ -100,7 +94,7 @@ extension RealProcesses {
             try cluster.start(["payment", "refund", "\(payment.id)", "--json"] + options)
         }
         let early = try refund().wait()
-        #expect(early.code == 1 && early.error.contains("only an accepted payment can be refunded"), "\(early)")
+        #expect(early.code == 1 && early.failure == .notRefundable, "\(early)")
         #expect(early.error.contains("nothing was refunded"), "\(early)")
         #expect(try cluster.submit(payment).code == 0)
         let part = try refund("--amount", "20.00").wait()
@@ -131,7 +125,7 @@ extension RealProcesses {
         let old = ["payment", "refund", "17-1-20200101-1"]
         let unknown = try cluster.run(old)
         #expect(unknown.code == 1 && unknown.error.contains("--payee and --paid"), "\(unknown)")
-        #expect(unknown.error.contains("the cluster cannot check this payment"), "\(unknown)")
+        #expect(unknown.failure == .expired, "\(unknown)")
         let tooOld = try cluster.run(old + ["--payee", "2", "--paid", "52.00", "--json"])
         #expect(tooOld.code == 1 && tooOld.json["outcome"] as? String == "notRefundable", "\(tooOld)")
 
@@ -194,15 +188,14 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "kill", "2,3"])
         // Shortly after the loss of its leader, a replica still serves its subscriptions.
         try eventually("node 1 has no leader") { cluster.log(of: 1).contains("event=no_leader") }
-        let commands = try [["payment", "statistics"], ["payment", "refund", "\(payment.id)"]].map {
+        let commands = try [["participants", "reservations", "17"], ["payment", "refund", "\(payment.id)"]].map {
             try cluster.start($0)
         }
         let ends = try commands.map { try $0.wait(seconds: 30) }
         for end in ends {
-            #expect(end.code == 1 && end.error.contains("the cluster is unavailable: "), "\(end)")
+            #expect(end.code == 1 && end.failure == .unavailable, "\(end)")
             #expect(end.error.contains("see 'suanpan cluster status"), "\(end)")
         }
-        #expect(ends[0].error.contains("no leader in shards 1 2"), "\(ends[0])")
         #expect(ends[1].error.contains("nothing was refunded"), "\(ends[1])")
     }
 }

@@ -12,7 +12,7 @@ extension RealProcesses {
         #expect(second.code == 1 && second.error.contains("is in use by process"), "\(second)")
 
         let twice = try cluster.run("cluster", "up")
-        #expect(twice.code == 1 && twice.error.contains("runs already"), "\(twice)")
+        #expect(twice.code == 1 && twice.failure == .alreadyRunning, "\(twice)")
 
         let ports = try [2, 3].map { try cluster.node($0).listener }
         try cluster.down()

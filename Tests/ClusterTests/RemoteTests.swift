@@ -35,7 +35,7 @@ extension TimedProcesses {
         let status = try run("cluster", "status", "--wait", "60s")
         #expect(status.code == 0 && status.out.contains("node-3:7401"), "\(status)")
         let up = try run("cluster", "up", "--detach")
-        #expect(up.code != 0 && up.error.contains("do not run on this machine"), "\(up)")
+        #expect(up.code != 0 && up.failure == .nodesElsewhere, "\(up)")
 
         let logs = try start(["cluster", "logs", "3", "--follow", "--lines", "1000"])
         try logs.awaitWhileRunning("the earlier lines") { logs.out.contains("event=node_waiting") }

@@ -13,7 +13,7 @@ extension RealProcesses {
         let early = try cluster.run("settle")
         #expect(early.code == 0 && early.error.contains("nothing to settle"), "\(early)")
         let open = try cluster.run("window", "positions", "1")
-        #expect(open.code == 1 && open.error.contains("window 1 is still open"), "\(open)")
+        #expect(open.code == 1 && open.failure == .windowOpen, "\(open)")
 
         let cutOff = try cluster.mustRun(["window", "cut-off"])
         #expect(cutOff.out == "window 1 is cut off, and window 2 is open\n", "\(cutOff)")
@@ -53,7 +53,7 @@ extension RealProcesses {
         #expect(try cluster.mustRun(["payment", "\(payment.id)"]).out.contains("window 1 is not settled yet"))
         try cluster.mustRun(["window", "cut-off"])
         try eventually("only the time of the booking is missing") {
-            try cluster.run("window", "positions", "1", "--xml").error.contains("has not booked window 1")
+            try cluster.run("window", "positions", "1", "--xml").failure == .notSettled
         }
         try cluster.mustRun(["settle", "--file", "\(cluster.root)/s.XML"])
         let message = try cluster.mustRun(["window", "positions", "1", "--xml"]).out
@@ -141,7 +141,7 @@ extension RealProcesses {
         #expect(other.code == 64 && other.error.contains("participants fund 17 10.00 --transfer \(number)"), "\(other)")
 
         let tooMuch = try withdraw(17, 1_001)
-        #expect(tooMuch.code == 1 && tooMuch.error.contains("cannot withdraw CNY 10.01 now"), "\(tooMuch)")
+        #expect(tooMuch.code == 1 && tooMuch.failure == .transferRefused, "\(tooMuch)")
         try cluster.pay([Payment(debtor: 17, sequence: 1, creditor: 2, amount: 700)])
         // CNY 3.00 are left. What 2 was paid is not there before the settlement.
         #expect(try cluster.mustRun(["participants", "position", "17", "--json"]).json["withdrawable"] as? Int == 300)
@@ -149,7 +149,7 @@ extension RealProcesses {
         #expect(try withdraw(2, 1).error.contains("CNY 0.00: it has CNY 0.00 at the settlement agent\n"))
         #expect(try withdraw(17, 300).code == 0)
         let agent = try cluster.run("participants", "fund", "30", "0.05")
-        #expect(agent.code == 1 && agent.error.contains("its kind is settlementAgent"), "\(agent)")
+        #expect(agent.code == 1 && agent.failure == .notAllowed, "\(agent)")
         try cluster.mustRun(["window", "cut-off"])
         #expect(try withdraw(2, 1).code == 1)
         try cluster.mustRun(["settle"])
@@ -170,7 +170,7 @@ extension RealProcesses {
         .write(toFile: exported, atomically: true, encoding: .utf8)
         try cluster.mustRun(["simulate", "central-bank", "--short", "17"])
         let refused = try cluster.run("participants", "fund", "17", "0.05")
-        #expect(refused.code == 1 && refused.error.contains("participant 17 has no money of its own"), "\(refused)")
+        #expect(refused.code == 1 && refused.failure == .centralBankRefused, "\(refused)")
         try cluster.pay([Payment(debtor: 17, sequence: 1, creditor: 2)])
         try cluster.mustRun(["window", "cut-off"])
         let settled = try cluster.mustRun(["settle"])
@@ -191,8 +191,8 @@ extension RealProcesses {
         try cluster.mustRun(["participants", "set", "17", "--status", "active"])
         #expect(try outcome(3) == "debtorSuspended")
         let withdrawal = try cluster.run("participants", "withdraw", "17", "0.01")
-        #expect(withdrawal.code == 1 && withdrawal.error.contains("cannot withdraw, because"), "\(withdrawal)")
-        try cluster.mustRun(["participants", "set", "17", "--end-default"])
+        #expect(withdrawal.code == 1 && withdrawal.failure == .transferRefused, "\(withdrawal)")
+        try cluster.mustRun(["participants", "end-default", "17"])
         #expect(try outcome(4) == "accepted")
     }
 
@@ -213,7 +213,7 @@ extension RealProcesses {
         try cluster.mustRun(["simulate", "central-bank", "--short", "17"])
         try cluster.mustRun(["window", "cut-off"])
         let settled = try cluster.mustRun(["settle"])
-        #expect(settled.error.contains("until 'suanpan participants set 17 --end-default"), "\(settled)")
+        #expect(settled.error.contains("until 'suanpan participants end-default 17"), "\(settled)")
         try cluster.mustRun(["simulate", "central-bank", "--short", "none"])
         try cluster.mustRun(["participants", "fund", "17", "0.70"])
         try eventually("17 has money again") { try cluster.money(of: 17) == 70 }
@@ -221,7 +221,7 @@ extension RealProcesses {
         #expect(refused.code == 1 && refused.error.contains("because it is in default"), "\(refused)")
         // The ledger had allowed this one before the default.
         try cluster.mustRun(["participants", "withdraw", "17", "1.00", "--transfer", "\(number)"])
-        try cluster.mustRun(["participants", "set", "17", "--end-default"])
+        try cluster.mustRun(["participants", "end-default", "17"])
         try cluster.mustRun(["participants", "withdraw", "17", "0.70"])
     }
 
@@ -248,7 +248,7 @@ extension RealProcesses {
         defer { cluster.end() }
         try cluster.pay((17...22).map { Payment(debtor: $0, sequence: 1, creditor: 2, amount: Int($0)) })
         let open = try cluster.run("window", "statement", "2", "--window", "1")
-        #expect(open.code == 1 && open.error.contains("still open"), "\(open)")
+        #expect(open.code == 1 && open.failure == .windowOpen, "\(open)")
         try cluster.mustRun(["window", "cut-off"])
         var statement = ""
         try eventually("the window is closed") {
@@ -282,7 +282,7 @@ extension RealProcesses {
         try cluster.mustRun(["window", "reconcile", part, "--participant", "2", "--window", "1", "--partial"])
         let file = try cluster.file("own.csv", statement)
         let early = try cluster.run("window", "reconcile", file, "--participant", "2", "--window", "2")
-        #expect(early.code == 2 && early.error.contains("still open"), "\(early)")
+        #expect(early.code == 2 && early.failure == .windowOpen, "\(early)")
     }
 
     @Test func amountsHaveTheDecimalsOfTheirCurrency() throws {

@@ -156,7 +156,7 @@ extension RealProcesses {
         try eventually("the cluster", seconds: 30) { up.out.contains("\"shards\"") }
         kill(try #require(try cluster.node(1).pid), SIGKILL)
         let ended = try up.wait()
-        #expect(ended.code == 1 && ended.error.contains("no node runs any more"), "\(ended)")
+        #expect(ended.code == 1 && ended.failure == .processFailed, "\(ended)")
         #expect(cluster.processes.isEmpty)
     }
 }

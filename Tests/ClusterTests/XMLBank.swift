@@ -65,7 +65,7 @@ struct XMLBank {
         return try xmllint(document, "/" + names.map { "/*[local-name()='\($0)']" }.joined() + "/text()")
     }
 
-    /// Validates a document against ISO's schema, if SUANPAN_TEST_DATA names the folder of scripts/conformance.sh.
+    /// Validates a document against ISO's schema, if SUANPAN_TEST_DATA names the folder of Tests/Judges/conformance.sh.
     func validate(_ document: String) throws {
         guard let data = ProcessInfo.processInfo.environment["SUANPAN_TEST_DATA"],
             FileManager.default.fileExists(atPath: data)

@@ -1,8 +1,9 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
-import SuanpanLocalCluster
 import SuanpanText
+import SuanpanWorkspace
 import Testing
 
 struct PaymentReportTests {

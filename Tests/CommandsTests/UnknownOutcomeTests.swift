@@ -1,5 +1,5 @@
-import ArgumentParser
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanCommands
 import SuanpanSettlement
 import Testing
@@ -13,9 +13,10 @@ struct UnknownOutcomeTests {
             _ = try bank.begin(amount, of: owner, by: ParticipantID(30), isWithdrawal: false, on: BusinessDay(20_780))
         }
         try deposit(500)
-        #expect(throws: ExitCode(2)) { try deposit(500) }
+        let failure = #expect(throws: Failure.self) { try deposit(500) }
+        #expect(failure?.code == .outcomeUnknown && failure?.exitCode == 2)
         #expect(bank.money(of: owner.id) == 500)
-        bank.behaviour.short = [104]
+        bank.behaviour.short = [owner.id]
         #expect(throws: CentralBank.Refusal.short(owner.id)) { try deposit(7) }
     }
 }

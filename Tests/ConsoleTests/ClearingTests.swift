@@ -1,11 +1,13 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanConsole
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanSettlement
 import SuanpanTestKit
 import SuanpanWire
+import SuanpanWorkspace
 import Testing
 
 struct ClearingTests {
@@ -75,7 +77,7 @@ struct ClearingTests {
         var state = ConsoleState()
         var html: String { state.sections(isReadOnly: false).map { $0.markup.html }.joined() }
         state.update(.success(snapshot))
-        state.update(.failure(LaunchError.failed("no node responds")))
+        state.update(.failure(Failure(.unavailable, "no node responds")))
         #expect(PageTags(html).problems == [])
         #expect(html.contains("no node responds") && html.contains("14,870"))
         state.update(.success(snapshot))

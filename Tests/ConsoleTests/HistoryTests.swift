@@ -1,8 +1,10 @@
 import Foundation
+import SuanpanAdmin
 import SuanpanConsole
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanTestKit
 import SuanpanWire
+import SuanpanWorkspace
 import Testing
 
 struct HistoryTests {

@@ -1,10 +1,12 @@
 import Foundation
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanConsole
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanTestKit
+import SuanpanToolTestKit
 import SuanpanWire
+import SuanpanWorkspace
 import Testing
 
 /// Nodes and replicas that come and go.
@@ -25,7 +27,7 @@ struct MoveTests {
             state.update(snapshot)
         }
 
-        mutating func add(_ id: UInt32, accepted: UInt64 = 0) {
+        mutating func add(_ id: NodeID, accepted: UInt64 = 0) {
             var node = snapshot.status.nodes[0]
             (node.id, node.accepted) = (id, accepted)
             snapshot.status.nodes.append(node)
@@ -134,8 +136,8 @@ struct MoveTests {
 extension Census {
     /// That of a `ScriptedCluster`. Each shard has 100 entries and 8 MiB.
     fileprivate static var scripted: Census {
-        let ids: [UInt32] = [1, 2, 3]
-        let placements = (0...2).map { Placement(shard: ShardID($0), nodes: ids.map { NodeID($0) }) }
+        let ids: [NodeID] = [1, 2, 3]
+        let placements = (0...2).map { Placement(shard: ShardID($0), nodes: ids) }
         let topology = ClusterTopology(
             cluster: ClusterID(high: 1, low: 1), nodes: ids.map(TopologyNode.scripted), placements: placements,
             slots: SlotMap(shardCount: 2), calendar: ClearingCalendar())
@@ -153,12 +155,12 @@ extension Census {
 }
 
 extension TopologyNode {
-    fileprivate static func scripted(_ id: UInt32) -> TopologyNode {
+    fileprivate static func scripted(_ id: NodeID) -> TopologyNode {
         TopologyNode(
-            id: NodeID(id), city: "Beijing", dataCentre: "Beijing-A", address: "10.0.0.\(id)", port: 1, adminPort: 2)
+            id: id, city: "Beijing", dataCentre: "Beijing-A", address: "10.0.0.\(id)", port: 1, adminPort: 2)
     }
 }
 
 extension ReplicaID {
-    fileprivate static func scripted(_ id: UInt32) -> ReplicaID { ReplicaID(node: NodeID(id), incarnation: .first) }
+    fileprivate static func scripted(_ id: NodeID) -> ReplicaID { ReplicaID(node: id, incarnation: .first) }
 }

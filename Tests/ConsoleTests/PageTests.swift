@@ -1,13 +1,15 @@
 import Foundation
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanConfiguration
 import SuanpanConsole
 import SuanpanEmbedded
 import SuanpanFaults
-import SuanpanLocalCluster
 import SuanpanReports
+import SuanpanSupervisor
 import SuanpanTestKit
 import SuanpanWire
+import SuanpanWorkspace
 import Testing
 
 /// What people see of the console, section by section.
@@ -44,9 +46,7 @@ struct PageTests {
     private func active(_ fault: Fault) throws -> ActiveFault {
         let topology = try TopologyPlan(nodes: 6, shards: 2, replicas: 3)
             .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
-        let state = ClusterState(
-            cluster: "", nodes: topology.nodes.map { ClusterState.Node($0) }, allowFaults: true, participants: 0)
-        return try ActiveFault(fault, in: .of(state, topology, nil, replies: [:]))
+        return try ActiveFault(fault, in: .of(topology, processes: [:], replies: [:]))
     }
 
     private func sections(_ state: ConsoleState, isReadOnly: Bool = false) -> [String: String] {

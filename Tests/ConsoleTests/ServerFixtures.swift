@@ -1,13 +1,14 @@
 import Foundation
 import Glibc
 import NIOCore
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanConsole
 import SuanpanFaults
 import SuanpanHTTP
-import SuanpanLocalCluster
 import SuanpanReports
+import SuanpanSupervisor
 import SuanpanWire
 import SuanpanWorkload
 import Synchronization
@@ -95,7 +96,7 @@ final class ScriptedCluster: ConsoleSource {
 
     func clearing() throws -> ClearingSnapshot { try call("clearing") { _ in ClearingSnapshot() } }
 
-    func meters() throws -> [UInt32: NodeMeters] { try call("meters") { _ in [:] } }
+    func meters() throws -> [NodeID: NodeMeters] { try call("meters") { _ in [:] } }
 
     func follow(withRecent: Bool, _ receive: @Sendable ([FeedLine]) async -> Bool) async throws {
         try call("follow") { $0.subscriptions += 1 }

@@ -1,9 +1,9 @@
 import NIOCore
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConsole
 import SuanpanFaults
 import SuanpanHTTP
-import SuanpanLocalCluster
 import Testing
 
 /// What the console serves, and to whom. Serialised: real ports.
@@ -222,7 +222,7 @@ struct ServerTests {
 
     @Test func aPortThatIsInUse() async throws {
         let console = try await OpenConsole()
-        let error = await #expect(throws: LaunchError.self) {
+        let error = await #expect(throws: Failure.self) {
             try await ConsoleServer(source: console.cluster, port: console.port, isReadOnly: false)
         }
         #expect(error?.description.contains("port \(console.port) is in use") == true)

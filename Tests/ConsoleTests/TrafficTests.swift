@@ -3,6 +3,7 @@ import SuanpanConsole
 import SuanpanReports
 import SuanpanTestKit
 import SuanpanWire
+import SuanpanWorkspace
 import Testing
 
 /// What the page says about payments, banks and resources.

@@ -1,7 +1,6 @@
 import Glibc
 import SuanpanConsole
 import SuanpanHTTP
-import SuanpanLocalCluster
 import SuanpanWire
 import SuanpanWorkload
 import Testing

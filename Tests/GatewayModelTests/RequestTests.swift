@@ -185,7 +185,7 @@ struct RequestTests {
         #expect(try refund(fields, of: nil).isRetry(of: made.record), "another gateway has forgotten the original")
         for (body, known, pointer) in [
             (fields, original, nil), (fields.replacing("5200", with: "5201"), original, "#/originalAmount"),
-            (fields.replacing("CNY", with: "EUR"), original, "#/currency"), (fields, made.record, "#/original"),
+            (fields.replacing("CNY", with: "EUR"), original, "#/currency"),
             (fields + #", "debtor": {"account": "7"}"#, original, "#/debtor/account"),
             (fields + #", "creditor": {"account": "7"}"#, original, "#/creditor/account"),
             (fields, nil, "#/confirmUnverified"), (fields + #", "confirmUnverified": true"#, nil, nil),

@@ -3,6 +3,10 @@
 
 The language of this project is Swift. This file is the exception, because it drives a browser with Selenium. It runs
 with the system's Python, which has Debian's packages. scripts/with-console.sh runs it, and starts all that it needs.
+
+The README's picture also needs the Debian packages pngquant and fonts-inter:
+
+    scripts/with-console.sh Tests/Judges/browser.py --picture docs/images/console.png
 """
 
 import argparse
@@ -23,7 +27,7 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.wait import WebDriverWait
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 WORK = ROOT / ".build/console"
 
 

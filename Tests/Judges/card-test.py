@@ -1,6 +1,6 @@
 """Pays with foreign cards while the issuer misbehaves, and the link and leaders are killed. Then compares the books.
 
-Usage: scripts/card-test.sh
+Usage: Tests/Judges/card-test.sh
 """
 import collections
 import concurrent.futures
@@ -23,7 +23,7 @@ WORK, FILES = Path(os.environ["GATEWAY_WORK"]), Path(os.environ["SUANPAN_DIR"]) 
 # The cluster's own card network has the simulated issuer, so the test adds another one.
 NETWORK, ACQUIRER, PAYEE = 4000, 3001, 3002
 CARDS = [f"tok_{number}" for number in range(PAYMENTS // 3)]
-LINK = ["gateway", "card-link", "--network", str(NETWORK)]
+LINK = ["--network", str(NETWORK)]
 
 
 def suanpan(*words):
@@ -49,14 +49,14 @@ def add_network():
     for name, text in tables.items():
         (WORK / name).write_text(text)
         suanpan("participants", "import", WORK / name)
-    suanpan("participants", "set", NETWORK, "--certificate")
+    suanpan("participants", "certify", NETWORK)
 
 
 class Chaos:
     """Owns the link's process."""
 
     def __init__(self, port):
-        self.command = ["suanpan", *LINK, "--issuer", f"127.0.0.1:{port}"]
+        self.command = ["suanpan", "gateway", "card-link", *LINK, "--issuer", f"127.0.0.1:{port}"]
         self.log = open(WORK / "card-link.log", "a")
         self.link = subprocess.Popen(self.command, stderr=self.log)
         self.locks = collections.defaultdict(threading.Lock)
@@ -170,7 +170,8 @@ def main():
             job.result()
 
         def is_quiet():
-            return len(issuer.refunds) >= len(shop.refunds) and not json.loads(suanpan(*LINK, "--list", "--json"))
+            return len(issuer.refunds) >= len(shop.refunds) and not json.loads(
+                suanpan("gateway", "card-link", "list", *LINK, "--json"))
 
         wait_for("the end of all rows", lambda: issuer.errors or is_quiet() and not issuer.pending)
         owed = compare(shop, issuer)

@@ -2,5 +2,5 @@
 # Lets an issuer that is written with pyiso8583 judge the card link, while the link and leaders are killed.
 # PAYMENTS (default 300) and SEED choose the run. With SUANPAN_BINARY, the script uses that program and builds none.
 set -euo pipefail
-cd "$(dirname "$0")/.."
-exec scripts/with-gateway.sh "$(scripts/python.sh)/python" -B scripts/card-test.py
+cd "$(dirname "$0")/../.."
+exec scripts/with-gateway.sh "$(scripts/python.sh)/python" -B Tests/Judges/card-test.py

@@ -1,4 +1,4 @@
-"""The checks of scripts/conformance.sh. The argument is the folder of the test data."""
+"""The checks of Tests/Judges/conformance.sh. The argument is the folder of the test data."""
 
 import collections
 import csv

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Sends ISO 20022 messages that other people wrote to a real cluster, and lets xmllint judge all that Suanpan writes.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 data=${SUANPAN_TEST_DATA:-}
 if [ ! -f "$data/messages/INDEX.csv" ] || [ ! -f "$data/xsd/pacs.008.001.08.xsd" ]; then
     cat >&2 <<'END'
@@ -19,4 +19,4 @@ END
     exit 77
 fi
 scripts/prerequisites.sh python3:python3 xmllint:libxml2-utils
-scripts/with-gateway.sh python3 scripts/conformance.py "$data"
+scripts/with-gateway.sh python3 Tests/Judges/conformance.py "$data"

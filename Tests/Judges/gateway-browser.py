@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Uses the gateway's page in a real Chromium, with a bank's .p12 file: tests it, or takes pictures of it.
 
-Usage: scripts/with-gateway.sh scripts/gateway-browser.py [--pictures FOLDER]
+Usage: scripts/with-gateway.sh Tests/Judges/gateway-browser.py [--pictures FOLDER]
 """
 
 import argparse
@@ -16,7 +16,8 @@ import sys
 import threading
 from pathlib import Path
 
-subprocess.run([Path(__file__).with_name("prerequisites.sh"), "chromium:chromium", "chromedriver:chromium-driver",
+subprocess.run([Path(__file__).resolve().parents[2] / "scripts/prerequisites.sh",
+                "chromium:chromium", "chromedriver:chromium-driver",
                 "certutil:libnss3-tools", "/usr/lib/python3/dist-packages/selenium:python3-selenium"], check=True)
 sys.dont_write_bytecode = True
 

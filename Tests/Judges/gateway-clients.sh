@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Generates two clients from the specification of the gateway of scripts/with-gateway.sh, and uses them.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 scripts/prerequisites.sh java:default-jre-headless
-PATH=$(scripts/python.sh):$PATH scripts=$PWD/scripts
+PATH=$(scripts/python.sh):$PATH judges=$PWD/Tests/Judges
 cd "$GATEWAY_WORK"
 curl -sSf -K "$SUANPAN_DIR/certificates/participant-3001.curl" -O "$GATEWAY_ADDRESS/v1/openapi.yaml"
 {
@@ -11,4 +11,4 @@ curl -sSf -K "$SUANPAN_DIR/certificates/participant-3001.curl" -O "$GATEWAY_ADDR
         --additional-properties generateSourceCodeOnly=true \
         && openapi-python-client generate --path openapi.yaml --meta none --output-path python_client
 } >generators.log 2>&1 || { tail -n 30 generators.log >&2; exit 1; }
-PYTHONPATH=$PWD exec python -B "$scripts/gateway_clients.py"
+PYTHONPATH=$PWD exec python -B "$Tests/Judges/gateway_clients.py"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Runs the commands of docs/small-bank.md and docs/concepts/abroad.md as they are printed, and the Python examples.
-# Usage: scripts/with-gateway.sh scripts/gateway-examples.sh
+# Usage: scripts/with-gateway.sh Tests/Judges/gateway-examples.sh
 set -euo pipefail
-root=$(realpath "$(dirname "$0")/..")
+root=$(realpath "$(dirname "$0")/../..")
 python=$("$root/scripts/python.sh")/python
 files=$SUANPAN_DIR/certificates
 mkdir "$GATEWAY_WORK/examples"

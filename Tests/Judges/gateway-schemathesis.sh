@@ -2,9 +2,9 @@
 # Lets schemathesis attack the gateway of scripts/with-gateway.sh, with the specification that the gateway serves. No
 # response may be a server error, or outside the specification. Arguments go to schemathesis.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 programs=$(scripts/python.sh)
-export SCHEMATHESIS_HOOKS=$PWD/scripts/gateway_hooks.py PYTHONDONTWRITEBYTECODE=1
+export SCHEMATHESIS_HOOKS=$PWD/Tests/Judges/gateway_hooks.py PYTHONDONTWRITEBYTECODE=1
 files=$SUANPAN_DIR/certificates
 caller=$files/participant-${GATEWAY_PARTICIPANTS%% *}
 checks=not_a_server_error,status_code_conformance,content_type_conformance,response_headers_conformance

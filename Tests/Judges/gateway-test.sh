@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Lets other people's tools judge the gateway: schemathesis, generated clients, Chromium, and a real PostgreSQL.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 say() { printf '\n%(%T)T  %s\n' -1 "$*"; }
 
 say "The gateway's tests once more, with PostgreSQL as its store."
@@ -9,6 +9,6 @@ scripts/with-postgres.sh scripts/swift.sh test GatewayStore,Cluster \
     --filter 'GatewayStoreTests\.|/Gateway(Payment|Event|Reference)Tests\.swift'
 export SUANPAN_BINARY=$PWD/.build/release/suanpan
 for judge in gateway-schemathesis.sh gateway-examples.sh gateway-clients.sh gateway-browser.py; do
-    say "scripts/$judge"
-    scripts/with-gateway.sh "scripts/$judge"
+    say "Tests/Judges/$judge"
+    scripts/with-gateway.sh "Tests/Judges/$judge"
 done

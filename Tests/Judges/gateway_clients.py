@@ -1,4 +1,4 @@
-"""The checks of scripts/gateway-clients.sh: generated clients pay and read statements, and ofxstatement reads one."""
+"""The checks of gateway-clients.sh: generated clients pay and read statements, and ofxstatement reads one."""
 
 import io
 import pathlib

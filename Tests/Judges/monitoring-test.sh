@@ -7,7 +7,7 @@
 # LedgerImbalance, ReplicaStateMismatch, IdDecidedTwice and EventLoopStall are tried only with the series: on a real
 # cluster, only a bug in Suanpan can cause them. So is HistoryForked: LostFileTests makes a real fork.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 scripts/prerequisites.sh promtool:prometheus openssl:openssl
 scripts/build.sh
 suanpan=$PWD/.build/release/suanpan
@@ -104,7 +104,7 @@ await_alerts() {
 }
 
 begin --topology cluster/local-6.yaml
-promtool test rules scripts/monitoring-test.yml
+promtool test rules Tests/Judges/monitoring-test.yml
 await "six nodes, a gateway and a card link" finds "count(up == 1) == 8"
 await "a leader of every shard" finds "sum(suanpan_shard_leader) == 13"
 grep -o '"expr": "[^"]*"' "$files/grafana.json" | cut -d '"' -f 4 | while read -r expression; do
@@ -121,11 +121,11 @@ await "full availability" finds "cluster:suanpan_availability:ratio == 1"
 await "no alert" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillingUp|Slow)'})"
 
 # The wallet and the issuer get no refund any more.
-leg=$("$suanpan" exchange pay --creditor 2 --amount 7.75 2>&1 | grep -o '3005-[0-9-]*' | tail -n 1)
+leg=$("$suanpan" exchange pay --merchant 5005 --amount 7.75 2>&1 | grep -o '3005-[0-9-]*' | tail -n 1)
 "$suanpan" participants set 3003 --status suspended >/dev/null
 "$suanpan" payment refund "$leg" >/dev/null 2>&1
 card=$("$suanpan" pay --debtor 3006 --card tok_1 --creditor 2 --amount 1.00 2>/dev/null | grep -om 1 '^3006-[0-9-]*')
-"$suanpan" cluster certificates --revoke card-issuer-3006 >/dev/null
+"$suanpan" cluster certificates revoke card-issuer-3006 >/dev/null
 await_alerts CardIssuerDown
 "$suanpan" payment refund "$card" >/dev/null 2>&1
 while "$suanpan" window cut-off >/dev/null 2>&1; do :; done
@@ -133,8 +133,8 @@ while "$suanpan" window cut-off >/dev/null 2>&1; do :; done
 authority=$SUANPAN_DIR/certificates/ca
 openssl x509 -in "$authority.pem" -signkey "$authority.key" -days 20 -out "$work/ca.pem"
 mv "$work/ca.pem" "$authority.pem"
-"$suanpan" cluster certificates --renew node-3 >/dev/null
-"$suanpan" cluster certificates --renew gateway-server >/dev/null
+"$suanpan" cluster certificates renew node-3 >/dev/null
+"$suanpan" cluster certificates renew gateway-server >/dev/null
 "$suanpan" cluster clock 1 --ahead 1h >/dev/null
 "$suanpan" cluster disk 2 --full >/dev/null
 # Now the alerts seem to be made by another version.
@@ -162,7 +162,7 @@ await "the loss of node 3" eval '"$suanpan" cluster rebalance --dry-run 2>&1 | g
 "$suanpan" cluster rebalance >"$work/rebalance.log" 2>&1 &
 started+=($!)
 await_alerts MoveStuck MapStale
-"$suanpan" cluster rebalance --dead-after 1s >/dev/null
+"$suanpan" cluster dead-after 1s >/dev/null
 await_alerts NodeIrreplaceable
 # A new node takes its place. Prometheus follows, and no alert stays.
 "$suanpan" cluster kill 3 >/dev/null

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Runs the risk rules on DuckDB and on Spark, and compares their alerts. Spark is large, so it has its own environment.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 scripts/prerequisites.sh python3:python3 java:default-jre-headless
 python3 -c 'import ensurepip' 2>/dev/null || scripts/prerequisites.sh /nonexistent:python3-venv
 environment=$PWD/.build/spark
-if ! cmp -s scripts/spark-requirements.txt "$environment/requirements.txt"; then
+if ! cmp -s Tests/Judges/spark-requirements.txt "$environment/requirements.txt"; then
     python3 -m venv "$environment"
-    "$environment/bin/pip" install --quiet --disable-pip-version-check -r scripts/spark-requirements.txt
-    cp scripts/spark-requirements.txt "$environment/requirements.txt"
+    "$environment/bin/pip" install --quiet --disable-pip-version-check -r Tests/Judges/spark-requirements.txt
+    cp Tests/Judges/spark-requirements.txt "$environment/requirements.txt"
 fi
 # The test's archive is tiny.
 echo 'spark.sql.shuffle.partitions 2' >"$environment/spark-defaults.conf"

@@ -59,13 +59,13 @@ struct MonitoringTests {
     }
 
     @Test func everyAlertIsTried() throws {
-        let tests = try text("scripts/monitoring-test.yml").matches(of: /alertname="Suanpan([A-Za-z]+)"/)
+        let tests = try text("Tests/Judges/monitoring-test.yml").matches(of: /alertname="Suanpan([A-Za-z]+)"/)
         #expect(Set(tests.map { String($0.1) }) == Set(Self.names))
     }
 
     /// The script causes each alert on a real cluster, except a fork and those that only a bug in Suanpan can cause.
     @Test func everyAlertIsCaused() throws {
-        let lines = try text("scripts/monitoring-test.sh").matches(of: /\nawait_alerts ([A-Za-z ]+)/)
+        let lines = try text("Tests/Judges/monitoring-test.sh").matches(of: /\nawait_alerts ([A-Za-z ]+)/)
         let caused = lines.flatMap { $0.1.split(separator: " ").map(String.init) }
         let bugs = ["LedgerImbalance", "EventLoopStall", "ReplicaStateMismatch", "IdDecidedTwice"]
         #expect((caused + bugs + ["HistoryForked"]).sorted() == Self.names.sorted())

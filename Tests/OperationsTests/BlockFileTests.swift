@@ -1,6 +1,6 @@
 import SuanpanClearingModel
 import SuanpanDigests
-import SuanpanLocalCluster
+import SuanpanWorkspace
 import Testing
 
 struct BlockFileTests {

@@ -1,4 +1,6 @@
-import SuanpanLocalCluster
+import SuanpanCommandSupport
+import SuanpanFiles
+import SuanpanSupervisor
 import Testing
 
 /// Where the control groups are, and what is written to them.
@@ -22,8 +24,8 @@ struct CPUCgroupsTests {
 
     @Test func aShareThatCannotBe() {
         for cpus in [0, -0.5, 0.19, 2.01, Double.infinity, Double.nan] {
-            let error = #expect(throws: LaunchError.self) { try CPUQuota(cpus: cpus, cores: 2) }
-            #expect(error?.exitCode == 64 && error?.description.contains("--cpus \(cpus): give 0.2 to 2,") == true)
+            let error = #expect(throws: Failure.self) { try CPUQuota(cpus: cpus, cores: 2) }
+            #expect(error?.code == .usage && error?.description.contains("--cpus \(cpus): give 0.2 to 2,") == true)
         }
     }
 

@@ -1,8 +1,11 @@
 import Foundation
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
-import SuanpanLocalCluster
+import SuanpanFiles
 import SuanpanTLS
+import SuanpanWorkspace
 import Synchronization
 import Testing
 
@@ -20,7 +23,7 @@ struct CertificatesTests {
         try await directory.create(NewCluster(plan: plan, participants: 0))
     }
 
-    private var changes: CertificateChanges { CertificateChanges(directory) { _ in } }
+    private var changes: CertificateChanges { CertificateChanges(directory.admin) { _ in } }
 
     private func certificate(_ name: String) throws -> [UInt8] {
         try FileStore.bytes(directory.certificates.certificate(name))
@@ -45,8 +48,8 @@ struct CertificatesTests {
         ("node-22", "'suanpan cluster certificates --dir "), ("3", "'suanpan cluster certificates --dir "),
     ])
     func aNameThatIsNotThere(name: String, advice: String) async throws {
-        let error = await #expect(throws: LaunchError.self) { try await changes.revoke([name]) }
-        #expect(error?.exitCode == 64 && error?.description.contains(advice) == true, "\(error as Any)")
+        let error = await #expect(throws: Failure.self) { try await changes.revoke([name]) }
+        #expect(error?.code == .usage && error?.description.contains(advice) == true, "\(error as Any)")
     }
 
     /// Somebody has stolen a key, and the operator has renewed the certificate before revoking it.
@@ -66,7 +69,7 @@ struct CertificatesTests {
     @Test func formerCertificatesOfTwoAuthorities() async throws {
         let heard = Mutex<[String]>([])
         var notes: [String] { heard.withLock { $0 } }
-        let changes = CertificateChanges(directory) { note in heard.withLock { $0.append(note) } }
+        let changes = CertificateChanges(directory.admin) { note in heard.withLock { $0.append(note) } }
         let old = try certificate("regulator")
         // After each step, the files have to be copied.
         for _ in 1...2 { try await changes.replaceAuthority() }
@@ -78,7 +81,7 @@ struct CertificatesTests {
         try await changes.revoke(["operator"])
         #expect(notes.contains { $0.contains("certificates of the old authority cannot be revoked") }, "\(notes)")
         let next = try #require(try changes.unfinishedReplacement())
-        #expect(next.contains("--new-authority --dir \(directory.root)' continues with step 3 of 3"), "\(next)")
+        #expect(next.contains("new-authority' continues with step 3 of 3"), "\(next)")
         heard.withLock { $0 = [] }
         try await changes.replaceAuthority()
         #expect(notes.contains { $0.hasPrefix("copy revoked.pem and then ca.pem") }, "\(notes)")
@@ -98,8 +101,8 @@ struct CertificatesTests {
         #expect(text.contains(line))
         try text.replacingOccurrences(of: line, with: "").write(toFile: file, atomically: true, encoding: .utf8)
         try FileManager.default.removeItem(atPath: directory.certificates.revoked)
-        let error = await #expect(throws: LaunchError.self) { try await changes.revoke(["regulator"]) }
-        #expect(error?.exitCode == 78 && error?.description.hasPrefix("node 1 would not read") == true)
+        let error = await #expect(throws: Failure.self) { try await changes.revoke(["regulator"]) }
+        #expect(error?.code == .configuration && error?.description.hasPrefix("node 1 would not read") == true)
         #expect(try statuses(certificate("regulator")) == [.valid])
     }
 }

@@ -1,8 +1,11 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanToolTestKit
 import SuanpanWire
+import SuanpanWorkspace
 import Testing
 
 struct ClusterHealthTests {
@@ -32,12 +35,8 @@ struct ClusterHealthTests {
 
     @Test func everyReplicaThatIsNotVotingIsNamed() throws {
         let health = try full([0, 1, 3]).health
-        let text = """
-            degraded: node 2 is not voting in the directory and shards 1 3
-              its disk is full: free space on node 2
-
-            """
-        #expect(health.level == .degraded && health.text(in: here) == text)
+        #expect(health.level == .degraded)
+        #expect(try Golden("health-not-voting").differences(from: health.text(in: here)) == [])
     }
 
     @Test func aReplicaThatLacksRunsIsWaitedFor() throws {
@@ -69,12 +68,8 @@ struct ClusterHealthTests {
         var status = try ClusterStatus.sample()
         for node in [2, 3] { status.stop(node) }
         for index in status.shards.indices { status.shards[index].leader = nil }
-        let text = """
-            down: shards 1-3 cannot clear payments
-            nodes 2, 3 are stopped: suanpan cluster restart 2,3
-
-            """
-        #expect(status.health.level == .down && status.health.text(in: here) == text)
+        #expect(status.health.level == .down)
+        #expect(try Golden("health-no-leader").differences(from: status.health.text(in: here)) == [])
     }
 
     @Test("shards without an open business day cannot clear payments, and the reason says why")
@@ -82,12 +77,8 @@ struct ClusterHealthTests {
         var status = try ClusterStatus.sample()
         status.shards[0].openDays = nil
         for index in 1...2 { (status.shards[index].openDays, status.shards[index].directoryVersion) = (nil, 0) }
-        let text = """
-            down: no business day is open in shards 2 3: the directory has not responded
-            no business day is open in shard 1: compare the clocks of the nodes
-
-            """
-        #expect(status.health.level == .down && status.health.text(in: here) == text)
+        #expect(status.health.level == .down)
+        #expect(try Golden("health-no-day").differences(from: status.health.text(in: here)) == [])
     }
 
     @Test func aLostDiskIsNamedWithTheCommandThatHelps() throws {
@@ -97,21 +88,10 @@ struct ClusterHealthTests {
             status.nodes[node - 1].disk = NodeStatus.NotVoting(
                 "its disk is empty", do: "suanpan cluster restart \(node)")
         }
-        let restart = """
-            degraded: node 2 is stopped, and its disk is empty: suanpan cluster restart 2
-            node 3 is stopped, and its disk is empty: suanpan cluster restart 3
-
-            """
         // The shards were recovered already. Before that, nodes are not refilled.
-        #expect(status.health.text(in: here) == restart)
+        #expect(try Golden("health-empty-disks").differences(from: status.health.text(in: here)) == [])
         for index in status.shards.indices { status.shards[index].leader = nil }
-        let recover = """
-            down: shards 1-3 cannot clear payments
-            node 2 is stopped, and its disk is empty: suanpan cluster recover
-            node 3 is stopped, and its disk is empty: suanpan cluster recover
-
-            """
-        #expect(status.health.text(in: here) == recover)
+        #expect(try Golden("health-lost-quorum").differences(from: status.health.text(in: here)) == [])
     }
 
     @Test func aShardWithTooFewReplicasIsNeverHealthy() throws {
@@ -128,16 +108,10 @@ struct ClusterHealthTests {
         try status.putOut(2, of: [1], why: "it has no leader", advice: "start the other nodes")
         for node in [2, 3] {
             status.nodes[node - 1].certificate = NodeStatus.NotVoting(
-                "its certificate is revoked", do: "suanpan cluster certificates --renew node-\(node)")
+                "its certificate is revoked", do: "suanpan cluster certificates renew node-\(node)")
         }
-        let text = """
-            degraded: peers refuse node 2, because its certificate is revoked:
-                suanpan cluster certificates --renew node-2
-            peers refuse node 3, because its certificate is revoked:
-                suanpan cluster certificates --renew node-3
-
-            """
-        #expect(status.health.level == .degraded && status.health.text(in: here) == text)
+        #expect(status.health.level == .degraded)
+        #expect(try Golden("health-revoked").differences(from: status.health.text(in: here)) == [])
     }
 
     @Test("a node that is not back yet adds no redundancy", arguments: [nil, 65, 682] as [UInt64?])
@@ -188,13 +162,8 @@ struct ClusterHealthTests {
     @Test func creditsThatHaveStopped() throws {
         var status = try ClusterStatus.sample()
         status.stoppedCredits = ["credits from shard 1 to shard 2, from batch 7 on (mismatch)", "credits from shard 1"]
-        let text = """
-            degraded: no settlement window closes, because credits have stopped:
-                suanpan cluster recover --copied-back
-              credits from shard 1 to shard 2, from batch 7 on (mismatch), and 1 more
-
-            """
-        #expect(status.health.level == .degraded && status.health.text(in: here) == text)
+        #expect(status.health.level == .degraded)
+        #expect(try Golden("health-credits-stopped").differences(from: status.health.text(in: here)) == [])
     }
 
     @Test(arguments: Blocker.Kind.allCases)
@@ -238,16 +207,9 @@ struct ClusterHealthTests {
         try status.putOut(
             2, of: [1], why: "its log contradicts what was committed",
             advice: "suanpan audit; then suanpan cluster restart 2 --wipe")
-        let text = """
-            degraded: node 1 is paused:
-                suanpan cluster unpause 1 --dir /srv/payments/clusters/beijing-1
-            node 2 is not voting in shard 1
-              its log contradicts what was committed:
-                suanpan audit --dir /srv/payments/clusters/beijing-1; then
-                suanpan cluster restart 2 --wipe --dir /srv/payments/clusters/beijing-1
-
-            """
-        #expect(status.health.text(in: Workspace(path: "/srv/payments/clusters/beijing-1")) == text)
+        #expect(
+            try Golden("health-commands").differences(
+                from: status.health.text(in: Workspace(path: "/srv/payments/clusters/beijing-1"))) == [])
     }
 
     @Test func aWarningBeforeTheLastQuorumGoes() throws {

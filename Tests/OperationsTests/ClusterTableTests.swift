@@ -1,5 +1,7 @@
 import Foundation
-import SuanpanLocalCluster
+import SuanpanAdmin
+import SuanpanToolTestKit
+import SuanpanWorkspace
 import Testing
 
 /// What `cluster status` shows.
@@ -24,32 +26,9 @@ struct ClusterTableTests {
         var status = try ClusterStatus.sample(shards: 2)
         status.stop(3)
         status.shards[1].leader = nil
-        let text = """
-            down: shard 2 cannot clear payments
-            node 3 is stopped: suanpan cluster restart 3 --dir /srv/pay
-
-            node  city      data centre  admin   pid  state    leads
-               1  Beijing   Beijing-A     7411  4001  running  directory
-               2  Shanghai  Shanghai-A    7412  4002  running  1
-               3  Shenzhen  Shenzhen-A    7413     -  stopped  -
-
-
-            """
-        let states = """
-            no leader         shard 2
-            under-replicated  the directory and shard 1
-
-            """
-        let rows = """
-            shard      leader  term  commit  applied  replicas  directory
-            directory       1     1       1        1  1 2 3             1
-            1               2     1       1        1  2 3 1             1
-            2            none     1       1        1  3 1 2             1
-
-            """
         let workspace = Workspace(path: "/srv/pay")
-        #expect(status.table(in: workspace) == text + states)
-        #expect(status.table(in: workspace, everyShard: true) == text + rows)
+        #expect(try Golden("status").differences(from: status.table(in: workspace)) == [])
+        #expect(try Golden("status-shards").differences(from: status.table(in: workspace, everyShard: true)) == [])
     }
 
     @Test(arguments: [
@@ -97,20 +76,8 @@ struct ClusterTableTests {
         let advice = "start the other nodes, or repair the network"
         try status.putOut(1, of: Array(stride(from: 0, to: 256, by: 12)), why: "it has no leader", advice: advice)
         try status.putOut(4, of: Array(stride(from: 1, to: 256, by: 12)), why: "it has no leader", advice: advice)
-        let health = """
-            down: the directory and 43 shards cannot clear payments
-            nodes 2, 3 are stopped: suanpan cluster restart 2,3
-            nodes 1, 4 are not voting in the directory and 43 shards
-              it has no leader: start the other nodes, or repair the network
-            """
-        let states = """
-            no leader         the directory and 43 shards
-            under-replicated  43 shards
-            in sync           170 shards
-
-            """
         let shown = status.table(in: here)
-        #expect(shown.hasPrefix(health) && shown.hasSuffix(states) && shown.contains("running  44 shards\n"))
+        #expect(try Golden("status-large").differences(from: shown) == [])
         expectToFit(shown, rows: 24)
     }
 }

@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanConfiguration
-import SuanpanLocalCluster
 import SuanpanWire
+import SuanpanWorkspace
 import Testing
 
 /// CSV of participants and permissions: read, written, and every error with its line, column and reason.

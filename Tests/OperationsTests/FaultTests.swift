@@ -1,8 +1,11 @@
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanWire
+import SuanpanWorkspace
 import Testing
 
 /// What faults mean for each node, alone and together.
@@ -14,14 +17,12 @@ struct FaultTests {
     private func active(_ faults: [Fault], nodes: Int = 5) throws -> [ActiveFault] {
         let topology = try TopologyPlan(nodes: nodes, shards: 2, replicas: 3)
             .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
-        let state = ClusterState(
-            cluster: "", nodes: topology.nodes.map { ClusterState.Node($0) }, allowFaults: true, participants: 0)
-        return try faults.map { try ActiveFault($0, in: .of(state, topology, nil, replies: [:])) }
+        return try faults.map { try ActiveFault($0, in: .of(topology, processes: [:], replies: [:])) }
     }
 
     /// The nodes from which a node receives nothing, and those that receive nothing from it.
     private func silence(of node: UInt32, _ faults: [ActiveFault]) -> [[UInt32]] {
-        let links = faults.faults(of: node).links
+        let links = faults.faults(of: NodeID(node)).links
         return [links.filter(\.incoming.isPartitioned).map(\.peer), links.filter(\.outgoing.isPartitioned).map(\.peer)]
     }
 
@@ -52,7 +53,7 @@ struct FaultTests {
     @Test func onlyTheSenderDelays() throws {
         let slow = try active([.slow(.between(one, two, isOneWay: false), Fault.Pace(delayMilliseconds: 30))])
         for (node, peer) in [(UInt32(1), UInt32(2)), (2, 1)] {
-            let links = slow.faults(of: node).links
+            let links = slow.faults(of: NodeID(node)).links
             #expect(links.map(\.peer) == [peer] && links[0].outgoing.delayMilliseconds == 30)
             #expect(links[0].incoming.isClear)
         }
@@ -84,7 +85,7 @@ struct FaultTests {
             .kill(.node(NodeID(9))),
         ]
         for fault in impossible {
-            #expect(throws: LaunchError.self, "\(fault)") { try active([fault], nodes: 3) }
+            #expect(throws: Failure.self, "\(fault)") { try active([fault], nodes: 3) }
         }
     }
 

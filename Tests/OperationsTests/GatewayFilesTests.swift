@@ -1,8 +1,12 @@
 import Foundation
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
-import SuanpanLocalCluster
+import SuanpanFiles
+import SuanpanSupervisor
 import SuanpanTLS
+import SuanpanWorkspace
 import Testing
 
 /// `gateway.yaml` and the certificates that belong to it. Running gateways are in ClusterTests.
@@ -48,9 +52,9 @@ struct GatewayFilesTests {
 
     @Test func manyParticipantsGetSeveralCertificatesAndNoOtherRole() async throws {
         try FileStore.replace(workspace.gatewayPath, with: file(of: 1...1_500).text)
-        try await workspace.addToGateway([ParticipantID(2)], standsIn: nil)
+        try await workspace.admin.addToGateway([ParticipantID(2)], standsIn: nil)
         let full = try certificates.credentials("gateway-client-1")
-        try await workspace.addToGateway([ParticipantID(1_501)], standsIn: nil)
+        try await workspace.admin.addToGateway([ParticipantID(1_501)], standsIn: nil)
         #expect(try workspace.gatewayFile() == file(of: 1...1_501))
         #expect(try certificates.credentials("gateway-client-1") == full)
         let entries = try certificates.entries(cluster: workspace.topology().cluster)
@@ -60,15 +64,15 @@ struct GatewayFilesTests {
     }
 
     @Test func aNewAuthorityReplacesAllButTheAccountKey() async throws {
-        try await workspace.addToGateway([ParticipantID(7)], standsIn: true)
+        try await workspace.admin.addToGateway([ParticipantID(7)], standsIn: true)
         func files(_ names: String...) throws -> [[UInt8]] {
             try names.map { try FileStore.bytes("\(certificates.directory)/\($0)") }
         }
         let (kept, p12) = (try files("account.key", "participant-7.password"), try files("participant-7.p12"))
-        for _ in 1...3 { try await CertificateChanges(workspace) { _ in }.replaceAuthority() }
+        for _ in 1...3 { try await CertificateChanges(workspace.admin) { _ in }.replaceAuthority() }
         #expect(try files("account.key", "participant-7.password") == kept && files("participant-7.p12") != p12)
         for name in ["gateway-client-1", "gateway-server"] { try certificates.credentials(name).check() }
-        try await CertificateChanges(workspace) { _ in }.revoke(["gateway-server"])
+        try await CertificateChanges(workspace.admin) { _ in }.revoke(["gateway-server"])
         #expect(throws: TLSError.self) { try certificates.credentials("gateway-server").check() }
     }
 
@@ -84,7 +88,7 @@ struct GatewayFilesTests {
         for path in [certificates.accountKey, certificates.key("ca")] {
             try FileManager.default.removeItem(atPath: path)
         }
-        #expect(throws: LaunchError.self) { try workspace.accountKey() }
+        #expect(throws: Failure.self) { try workspace.accountKey() }
     }
 
     @Test func aBrokenFileKeepsItsParticipants() throws {

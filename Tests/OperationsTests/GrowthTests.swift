@@ -1,8 +1,10 @@
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
-import SuanpanLocalCluster
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 import Testing
 
 /// What the tools make of a cluster map that changes.
@@ -61,7 +63,7 @@ struct GrowthTests {
         #expect(try site(NewNode()) == centres[0] && site(NewNode(), without: [2]) == centres[1])
         #expect(try site(NewNode(city: topology.nodes[2].city.uppercased())) == centres[2])
         #expect(try site(NewNode(city: "Xian")) == "Xian-A")
-        #expect(throws: LaunchError.self) { try site(NewNode(dataCentre: "Xian-A")) }
+        #expect(throws: Failure.self) { try site(NewNode(dataCentre: "Xian-A")) }
     }
 
     @Test func theTimeLeftFollowsThePace() throws {
@@ -108,7 +110,7 @@ struct GrowthTests {
             }
             replies[NodeID(node)] = .success(report)
         }
-        let status = ClusterStatus.of(try workspace.state(), moving.topology, nil, replies: replies)
+        let status = ClusterStatus.of(moving.topology, processes: [:], replies: replies)
         #expect(status.health.level == (voters == 3 ? .healthy : .degraded), "\(status.health)")
         guard voters == 3 else { return }
 
@@ -117,12 +119,12 @@ struct GrowthTests {
         backfilling.missingEntries = [.init(shard: ShardID(1), entries: 7)]
         var changed = replies
         changed[NodeID(2)] = .success(backfilling)
-        let behind = ClusterStatus.of(try workspace.state(), moving.topology, nil, replies: changed)
+        let behind = ClusterStatus.of(moving.topology, processes: [:], replies: changed)
         #expect(behind.health.level == .degraded && behind.shards(wholeOnlyOn: [1, 3]) == [ShardID(1)])
 
         // Without a leader, the quorum still needs the old voters, and not the wanted nodes.
         replies[NodeID(1)] = nil
-        let leaderless = ClusterStatus.of(try workspace.state(), moving.topology, nil, replies: replies)
+        let leaderless = ClusterStatus.of(moving.topology, processes: [:], replies: replies)
         #expect(leaderless.groups.allSatisfy { $0.leader == nil && $0.replicas == [1, 2, 3] })
     }
 }

@@ -1,7 +1,7 @@
 import Foundation
 import SuanpanClearingModel
 import SuanpanConfiguration
-import SuanpanLocalCluster
+import SuanpanWorkspace
 import Testing
 
 /// Several clusters on one machine, without their processes. Real ones are in ClusterTests.
@@ -47,7 +47,7 @@ import Testing
         try await workspace.create(StandInCluster.new())
         // This cluster keeps the others away from its ports, but does not use them.
         let base = try await make("b").state().nodes[0].port - 1
-        #expect(throws: FlagError.self) { try workspace.changePorts(base: 80) }
+        expectFailure(.usage) { try workspace.changePorts(base: 80) }
         try workspace.changePorts(base: base)
         try await cluster.run { _ in }
         let node = try workspace.state().nodes[0]

@@ -1,8 +1,8 @@
 import SuanpanClearingModel
 import SuanpanConfiguration
 import SuanpanDigests
-import SuanpanLocalCluster
 import SuanpanWire
+import SuanpanWorkspace
 import Testing
 
 /// CSV of merchants: written, read, and every error with its line and column.

@@ -1,6 +1,5 @@
 import SuanpanClearingModel
 import SuanpanConfiguration
-import SuanpanLocalCluster
 import Testing
 
 /// `node.yaml`: the address of the metrics, and complaints with their line.

@@ -1,6 +1,8 @@
 import Foundation
+import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanLocalCluster
+import SuanpanSupervisor
+import SuanpanWorkspace
 import Testing
 
 /// What `cluster logs` shows.
@@ -29,7 +31,7 @@ struct NodeLogsTests {
         try append(line(1, "a") + line(3, "b") + "a crash has no time\n" + line(5, "c"), to: 1)
         try append(line(2, "d") + line(4, "e"), to: 10)
         // Node 2 has no log yet.
-        var logs = NodeLogs([1, 2, 10].map { NodeID($0) }, in: workspace, lines: 20)
+        var logs = NodeLogs([1, 2, 10].map { NodeID($0) }, of: workspace.admin, lines: 20)
         func next() async -> String { await logs.next() }
         let text = """
              1 2026-11-23T12:00:01.000Z INFO a
@@ -48,14 +50,14 @@ struct NodeLogsTests {
         func json(_ second: Int) -> String { #"{"time":"2026-11-23T12:00:0\#(second).000Z","event":"started"}"# + "\n" }
         try append(json(1) + json(4), to: 1)
         try append(line(2, "before a restart") + json(3), to: 2)
-        var logs = NodeLogs([NodeID(1), NodeID(2)], in: workspace, lines: 20)
+        var logs = NodeLogs([NodeID(1), NodeID(2)], of: workspace.admin, lines: 20)
         let text = await logs.next()
         #expect(text == json(1) + "2 " + line(2, "before a restart") + json(3) + json(4))
     }
 
     @Test func newLinesFollow() async throws {
         try append(line(1, "a") + line(2, "b") + line(3, "c"), to: 1)
-        var logs = NodeLogs([NodeID(1)], in: workspace, lines: 2)
+        var logs = NodeLogs([NodeID(1)], of: workspace.admin, lines: 2)
         func next() async -> String { await logs.next() }
         #expect(await next() == line(2, "b") + line(3, "c"))
         // A line that is not complete waits for its end.
@@ -74,7 +76,7 @@ struct NodeLogsTests {
     func lastLines(count: Int) async throws {
         let all = (1...3_000).map { "line \($0) \(String(repeating: "x", count: $0 % 100))\n" }
         try append(all.joined(), to: 1)
-        var logs = NodeLogs([NodeID(1)], in: workspace, lines: count)
+        var logs = NodeLogs([NodeID(1)], of: workspace.admin, lines: count)
         func next() async -> String { await logs.next() }
         #expect(await next() == all.suffix(count).joined())
     }

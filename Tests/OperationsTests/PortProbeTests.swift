@@ -1,5 +1,5 @@
 import Foundation
-import SuanpanLocalCluster
+import SuanpanWorkspace
 import Synchronization
 import Testing
 

@@ -1,8 +1,9 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
-import SuanpanLocalCluster
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 import Testing
 
 /// Names, BICs and member ids: in files, in options and in tables.
@@ -101,7 +102,7 @@ struct ProfileTests {
             ParticipantProfile(participant: ParticipantID(3), name: "Twin", bic: "ICBKCNBJ"),
             ParticipantProfile(participant: ParticipantID(4), name: "TWIN"),
         ]
-        let error = #expect(throws: FlagError.self) {
+        let error = #expect(throws: Failure.self) {
             try ParticipantNames(profiles + twins).participant(text, flag: "--creditor")
         }
         #expect(error?.description.contains(expected) == true)
@@ -110,8 +111,8 @@ struct ProfileTests {
     @Test(arguments: ["EXAMCNB0", "EXAMCNB0XXX", "CNAPS:999100000017"])
     func aNameCatchesNoIdentifier(text: String) {
         let names = ParticipantNames([ParticipantProfile(participant: ParticipantID(3), name: text)])
-        #expect(throws: FlagError.self) { try names.participant(text, flag: "--creditor") }
-        #expect(throws: FlagError.self) { try names.participant(text.lowercased(), flag: "--creditor") }
+        expectFailure(.usage) { try names.participant(text, flag: "--creditor") }
+        expectFailure(.usage) { try names.participant(text.lowercased(), flag: "--creditor") }
     }
 
     @Test(arguments: [
@@ -126,7 +127,7 @@ struct ProfileTests {
         #expect(try ParticipantNames.id(in: "17", flag: "--debtor") == ParticipantID(17))
         #expect(try ParticipantNames.id(in: "17 Bank", flag: "--debtor") == nil)
         for text in ["021000021", "102100099996", ""] {
-            #expect(throws: FlagError.self) { try ParticipantNames.id(in: text, flag: "--debtor") }
+            expectFailure(.usage) { try ParticipantNames.id(in: text, flag: "--debtor") }
         }
     }
 

@@ -2,7 +2,8 @@ import Foundation
 import SuanpanClearingModel
 import SuanpanConfiguration
 import SuanpanFileFormats
-import SuanpanLocalCluster
+import SuanpanSupervisor
+import SuanpanWorkspace
 
 /// A cluster of three nodes whose program is a shell script. Real nodes are in ClusterTests.
 final class StandInCluster: Sendable {

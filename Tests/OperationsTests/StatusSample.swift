@@ -1,5 +1,5 @@
 import Foundation
-import SuanpanLocalCluster
+import SuanpanAdmin
 
 extension ClusterStatus {
     /// A healthy cluster, read from JSON as `cluster status --json` prints it. Shard 1 has its replicas on the nodes 2,

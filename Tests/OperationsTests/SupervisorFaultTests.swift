@@ -1,8 +1,11 @@
 import Foundation
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanFiles
+import SuanpanSupervisor
 import SuanpanWire
+import SuanpanWorkspace
 import Testing
 
 /// What faults do to processes, and that healing undoes it.
@@ -24,8 +27,8 @@ import Testing
             try await supervisor.end(first)
             try await supervisor.end(first)
             #expect(try cluster.process(1)?.isPaused == false)
-            let error = await #expect(throws: LaunchError.self) { try await supervisor.heal([first.number]) }
-            #expect(error?.exitCode == 64)
+            let error = await #expect(throws: Failure.self) { try await supervisor.heal([first.number]) }
+            #expect(error?.code == .usage)
         }
     }
 
@@ -42,7 +45,7 @@ import Testing
     @Test func aFaultEndsInTimeWithoutItsCaller() async throws {
         try await cluster.run { supervisor in
             let fault = try await supervisor.inject(.kill(.all), for: .milliseconds(300))
-            #expect(fault.until == fault.since + 300_000 && fault.applied >= fault.since)
+            #expect(fault.until == WallTime(fault.since.rawValue + 300_000) && fault.applied >= fault.since)
             #expect(try await waitUntil(for: .seconds(10)) { try await supervisor.faults().isEmpty })
             #expect(try await waitUntil(for: .seconds(10)) { try cluster.running() == [1, 2, 3] })
         }
@@ -64,7 +67,7 @@ import Testing
             try cluster.pretendFounded()
             let wipe = try await supervisor.inject(.wipe(two))
             #expect(FileStore.names(workspace.dataDirectory(NodeID(2))) == nil)
-            let error = await #expect(throws: LaunchError.self) { try await supervisor.inject(.wipe(one)) }
+            let error = await #expect(throws: Failure.self) { try await supervisor.inject(.wipe(one)) }
             #expect(error?.description.hasPrefix("payments would be lost") == true)
             try await supervisor.end(wipe)
             #expect(try cluster.running() == [1, 2, 3])
@@ -81,9 +84,9 @@ import Testing
             #expect(try await running() == ["banks"])
             _ = try await supervisor.inject(.bank(nil))
             _ = try await supervisor.inject(.centralBank)
-            #expect(try await running() == [] && workspace.isCentralBankDown)
+            #expect(try await running() == [] && supervisor.isCentralBankDown)
             try await supervisor.heal()
-            #expect(try await running() == ["banks", "bank-17"] && !workspace.isCentralBankDown)
+            #expect(try await running() == ["banks", "bank-17"] && !supervisor.isCentralBankDown)
         }
     }
 
@@ -91,8 +94,8 @@ import Testing
         try await cluster.run { supervisor in
             for duration in [Duration.seconds(600), nil] {
                 let fault = try await supervisor.inject(.kill(.all), for: duration, endsWithCaller: duration == nil)
-                let error = await #expect(throws: LaunchError.self) { try await workspace.purge() }
-                #expect(error?.description.contains("runs already") == true)
+                let error = await #expect(throws: Failure.self) { try await workspace.purge() }
+                #expect(error?.code == .alreadyRunning)
                 try await supervisor.end(fault)
                 #expect(try cluster.running() == [1, 2, 3])
             }

@@ -1,7 +1,11 @@
 import Foundation
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanFiles
+import SuanpanSupervisor
+import SuanpanWorkspace
 import Testing
 
 /// The supervisor and its children.
@@ -16,8 +20,8 @@ import Testing
         try await cluster.run(banksAuthorise: true) { supervisor in
             let children = try await supervisor.children()
             #expect(Set(children.map(\.name)) == ["node-1", "node-2", "node-3", "banks"])
-            let error = await #expect(throws: LaunchError.self) { try await workspace.purge() }
-            #expect(error?.description.contains("runs already") == true)
+            let error = await #expect(throws: Failure.self) { try await workspace.purge() }
+            #expect(error?.code == .alreadyRunning)
             _ = try await supervisor.inject(.pause(.node(NodeID(2))))
             #expect(try await supervisor.stopAll() == [], "a paused node stops gracefully too")
             #expect(children.allSatisfy { kill($0.pid, 0) != 0 })
@@ -39,7 +43,7 @@ import Testing
     }
 
     @Test func anotherCommandEndsTheSupervisor() async throws {
-        let error = await #expect(throws: LaunchError.self) {
+        let error = await #expect(throws: Failure.self) {
             try await cluster.run { _ in
                 Task { try await SupervisorClient(workspace).down() }
                 try await Task.sleep(for: .seconds(60))
@@ -60,9 +64,9 @@ import Testing
             try await supervisor.stop("console")
             try await supervisor.requireChildren(during: "a test")
             let broken = Child(name: "settler", arguments: ["settle"], reportsReady: true)
-            let error = await #expect(throws: LaunchError.self) { try await supervisor.start(broken) }
+            let error = await #expect(throws: Failure.self) { try await supervisor.start(broken) }
             #expect(error?.description.contains(/exited with code 3 while starting.*\n    why$/) == true)
-            await #expect(throws: LaunchError.self) { try await supervisor.requireChildren(during: "a test") }
+            await #expect(throws: Failure.self) { try await supervisor.requireChildren(during: "a test") }
         }
     }
 
@@ -84,16 +88,16 @@ import Testing
     @Test func everyNodeThatEndsIsNamedWithItsLog() async throws {
         let script = "case $3 in *node-1/*) exec sleep 60;; *node-3/*) sleep 0.5;; esac; echo 'use --wipe' >&2; exit 78"
         try await cluster.run(script) { supervisor in
-            let error = await #expect(throws: LaunchError.self) { try await supervisor.awaitLeaders() }
+            let error = await #expect(throws: Failure.self) { try await supervisor.awaitLeaders() }
             let text = error?.description ?? ""
             #expect(text.contains("node 2 exited with code 78") && text.contains("node 3 exited with"), "\(text)")
-            #expect(text.contains("    use --wipe") && error?.exitCode == 78)
+            #expect(text.contains("    use --wipe") && error?.code == .configuration)
         }
     }
 
     @Test func waitingEndsWithWhatIsMissing() async throws {
         try await cluster.run { supervisor in
-            let error = await #expect(throws: LaunchError.self) { try await supervisor.awaitLeaders(timeout: .zero) }
+            let error = await #expect(throws: Failure.self) { try await supervisor.awaitLeaders(timeout: .zero) }
             let text = error?.description ?? ""
             #expect(text.contains("no leader for the directory and shards 1 2; node 1 is starting"), "\(text)")
         }
@@ -101,18 +105,18 @@ import Testing
 
     @Test func aRevokedNodeNeedsANewCertificate() async throws {
         try await workspace.create(StandInCluster.new())
-        try await CertificateChanges(workspace) { _ in }.revoke(["node-2"])
+        try await CertificateChanges(workspace.admin) { _ in }.revoke(["node-2"])
         // A real node refuses its certificate.
         try await cluster.run("case $3 in *node-2/*) exit 78;; esac; exec sleep 60") { supervisor in
             try await waitUntil(for: .seconds(10)) { try cluster.running() == [1, 3] }
-            let renew = "suanpan cluster certificates --renew node-2 --dir \(workspace.root)"
-            let error = await #expect(throws: LaunchError.self) {
+            let renew = "suanpan cluster certificates renew node-2"
+            let error = await #expect(throws: Failure.self) {
                 try await supervisor.restart([NodeID(1), NodeID(2)])
             }
-            #expect(error?.exitCode == 78 && error?.description.contains("is revoked: '\(renew)'") == true)
+            #expect(error?.code == .configuration && error?.description.contains("is revoked: '\(renew)'") == true)
             #expect(try cluster.running() == [1, 3], "no node stops while another one is missing")
             let health = try await supervisor.status().health.text(in: workspace)
-            #expect(health.contains(renew) && !health.contains("restart 2"), "\(health)")
+            #expect(health.contains(renew + workspace.dirOption) && !health.contains("restart 2"), "\(health)")
         }
     }
 
@@ -120,10 +124,10 @@ import Testing
         try await workspace.create(StandInCluster.new())
         try cluster.pretendFounded()
         try workspace.update { $0.update(NodeID(2)) { $0.lostIncarnation = .first } }
-        #expect(try workspace.stoppedWithData() == [NodeID(1), NodeID(3)])
+        #expect(try workspace.admin.stoppedWithData() == [NodeID(1), NodeID(3)])
         try await cluster.run { supervisor in
-            await #expect(throws: LaunchError.self) { try await supervisor.restart([NodeID(2)]) }
-            await #expect(throws: LaunchError.self) { try await supervisor.start(.node(NodeID(2))) }
+            await #expect(throws: Failure.self) { try await supervisor.restart([NodeID(2)]) }
+            await #expect(throws: Failure.self) { try await supervisor.start(.node(NodeID(2))) }
             let running = try cluster.running()
             #expect(running == [1, 3])
         }

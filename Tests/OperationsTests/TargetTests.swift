@@ -1,8 +1,10 @@
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanFaults
-import SuanpanLocalCluster
 import SuanpanText
+import SuanpanWorkspace
 import Testing
 
 /// What `cluster kill` and its like act on, and small forms around it.
@@ -24,9 +26,7 @@ struct TargetTests {
     @Test func sites() throws {
         let topology = try TopologyPlan(nodes: 6, shards: 2, replicas: 3, sites: "3x2")
             .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
-        let state = ClusterState(
-            cluster: "", nodes: topology.nodes.map { ClusterState.Node($0) }, allowFaults: false, participants: 0)
-        let status = ClusterStatus.of(state, topology, nil, replies: [:])
+        let status = ClusterStatus.of(topology, processes: [:], replies: [:])
         func nodes(_ text: String) throws -> [UInt32] {
             try #require(Target(text)).nodes(in: status).map(\.rawValue)
         }
@@ -35,12 +35,12 @@ struct TargetTests {
         #expect(try nodes("site:6") == [6])
         #expect(try nodes("3,1") == [3, 1])
         #expect(try nodes("all") == [1, 2, 3, 4, 5, 6])
-        #expect(throws: LaunchError.self) { try nodes("site:Paris") }
-        #expect(throws: LaunchError.self) { try nodes("7") }
-        #expect(throws: LaunchError.self) { try nodes("1,7") }
-        #expect(throws: LaunchError.self) { try nodes("leader:3") }
+        #expect(throws: Failure.self) { try nodes("site:Paris") }
+        #expect(throws: Failure.self) { try nodes("7") }
+        #expect(throws: Failure.self) { try nodes("1,7") }
+        #expect(throws: Failure.self) { try nodes("leader:3") }
         // Nobody runs, so nobody leads.
-        #expect(throws: LaunchError.self) { try nodes("leader:1") }
+        #expect(throws: Failure.self) { try nodes("leader:1") }
         #expect(status.leaderless.count == 3)
         #expect(status.nodes.allSatisfy { $0.state == .stopped && $0.pid == nil })
         #expect(JSON.text(status).contains("\"admin\":\"http://127.0.0.1:7411\""))

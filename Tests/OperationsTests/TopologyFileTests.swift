@@ -1,7 +1,8 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
-import SuanpanLocalCluster
 import SuanpanText
+import SuanpanWorkspace
 import Testing
 
 /// Topology files: what is read, what is written back, and every complaint with its line and column.
@@ -122,7 +123,7 @@ struct TopologyFileTests {
         let topology = try plan.complete(cluster: ClusterID(high: 1, low: 2), base: 7_400)
         #expect(topology.nodes.map(\.port) == [7_601, 7_602, 7_603])
         #expect(topology.nodes.map(\.adminPort) == [7_611, 7_612, 7_613])
-        for base: UInt16 in [0, 1_023, 65_535] { #expect(throws: FlagError.self) { try plan.setPorts(base: base) } }
+        for base: UInt16 in [0, 1_023, 65_535] { expectFailure(.usage) { try plan.setPorts(base: base) } }
     }
 
     @Test func prometheusFindsTheNodes() throws {
@@ -161,12 +162,12 @@ struct TopologyFileTests {
         for (nodes, replicas, sites) in [
             (4, 3, "3x2"), (3, 2, "3x1"), (3, 5, "3x1"), (6, 3, "3x"), (6, 3, "0x2"), (6, 3, "3"), (6, 3, "3x2x1"),
         ] {
-            #expect(throws: FlagError.self, "\(nodes) \(replicas) \(sites)") {
+            expectFailure(.usage, "\(nodes) \(replicas) \(sites)") {
                 try TopologyPlan(nodes: nodes, shards: 1, replicas: replicas, sites: sites)
             }
         }
         for days in [0, 31] {
-            #expect(throws: FlagError.self, "\(days)") {
+            expectFailure(.usage, "\(days)") {
                 try TopologyPlan(nodes: 3, shards: 1, replicas: 3, retainedDays: days)
             }
         }
@@ -242,8 +243,8 @@ struct TopologyFileTests {
         let text = Self.three.replacing("Beijing-A", with: "Beijing-A, \(first)")
             .replacing("Shanghai-A", with: "Shanghai-A, \(second)")
         let request = try NewCluster(plan: TopologyFile.plan(text: text, file: "t.yaml"), participants: 0)
-        let error = #expect(throws: LaunchError.self) { try request.topology() }
-        #expect(error?.exitCode == 78 && error?.description.contains(problem) == true, "\(error as Any)")
+        let error = #expect(throws: Failure.self) { try request.topology() }
+        #expect(error?.code == .configuration && error?.description.contains(problem) == true, "\(error as Any)")
     }
 
     @Test func twoMachinesMayUseOnePort() throws {

@@ -1,8 +1,11 @@
 import Foundation
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanFileFormats
-import SuanpanLocalCluster
+import SuanpanFiles
+import SuanpanSupervisor
+import SuanpanWorkspace
 import Testing
 
 /// The files of a cluster: how they are created, changed, and removed.
@@ -46,7 +49,7 @@ struct WorkspaceTests {
         #expect(file.allowFaults)
         #expect(state.founding == .pending && FileStore.names(file.data) == [])
         // A second one in the same place is refused.
-        await #expect(throws: LaunchError.self) { try await create() }
+        await #expect(throws: Failure.self) { try await create() }
         // A killed command, simulated banks and simulated wallets have left these files.
         temporary.write("cluster/cluster.json.77.tmp", "{")
         temporary.write("cluster/agreements.csv", "")
@@ -63,22 +66,22 @@ struct WorkspaceTests {
     @Test func aNewClusterDoesNotTakeOldBooks() async throws {
         try FileManager.default.createDirectory(atPath: workspace.root, withIntermediateDirectories: false)
         temporary.write("cluster/central-bank.json", "{}")
-        let error = await #expect(throws: LaunchError.self) { try await create() }
+        let error = await #expect(throws: Failure.self) { try await create() }
         #expect(error?.description.contains("has 'central-bank.json' but no cluster.json") == true)
     }
 
     /// A purge would remove them.
     @Test func aNewClusterDoesNotTakeTheLogsOfTheUser() async throws {
         try FileStore.makeDirectory("\(workspace.root)/logs")
-        let error = await #expect(throws: LaunchError.self) { try await create() }
+        let error = await #expect(throws: Failure.self) { try await create() }
         #expect(error?.description.contains("has 'logs' but no cluster.json") == true)
     }
 
     @Test func aNodeWithoutASupervisorKeepsItsDisk() async throws {
         try await create()
         let lock = try workspace.lock("\(workspace.dataDirectory(three))/lock")
-        let error = await #expect(throws: LaunchError.self) { try await workspace.purge() }
-        #expect(error?.description.hasPrefix("node 3 still runs") == true)
+        let error = await #expect(throws: Failure.self) { try await workspace.purge() }
+        #expect(error?.code == .alreadyRunning)
         #expect(workspace.hasCluster)
         close(lock)
         try await workspace.purge()
@@ -86,8 +89,8 @@ struct WorkspaceTests {
 
     @Test func aClusterWithoutRoomForItsParticipantsIsNotMade() async throws {
         let new = try NewCluster(plan: TopologyPlan(nodes: 3, shards: 256, replicas: 3), participants: 25_001)
-        let error = await #expect(throws: LaunchError.self) { try await workspace.create(new) }
-        #expect(error?.exitCode == 78 && error?.description.contains("room for 25000 participants") == true)
+        let error = await #expect(throws: Failure.self) { try await workspace.create(new) }
+        #expect(error?.code == .configuration && error?.description.contains("room for 25000 participants") == true)
         #expect(!FileManager.default.fileExists(atPath: workspace.root))
     }
 
@@ -137,9 +140,9 @@ struct WorkspaceTests {
     }
 
     @Test func noCluster() async {
-        let error = await #expect(throws: LaunchError.self) { try await workspace.purge() }
-        #expect(error?.exitCode == 69)
-        let call = await #expect(throws: LaunchError.self) { try await SupervisorClient(workspace).heal() }
-        #expect(call?.description.hasPrefix("there is no cluster") == true)
+        let error = await #expect(throws: Failure.self) { try await workspace.purge() }
+        #expect(error?.code == .noCluster)
+        let call = await #expect(throws: Failure.self) { try await SupervisorClient(workspace).heal() }
+        #expect(call?.code == .noCluster)
     }
 }

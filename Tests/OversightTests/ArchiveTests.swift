@@ -2,7 +2,9 @@ import Foundation
 import SuanpanArchiveRows
 import SuanpanClearingModel
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanOversight
+import SuanpanToolTestKit
 import SuanpanWire
 import Testing
 
@@ -39,7 +41,7 @@ struct ArchiveTests {
             let reports = try await archive.csv("SELECT participant, debits, credits FROM reports")
             #expect(reports.hasSuffix("\n2,0,5200\n17,5200,0\n"))
             for sql in ["FROM read_csv('/etc/passwd')", ".shell true", "SET enable_external_access = true"] {
-                await #expect(throws: OversightError.self) { try await archive.csv(sql) }
+                await #expect(throws: Failure.self) { try await archive.csv(sql) }
             }
         }
     }
@@ -49,7 +51,7 @@ struct ArchiveTests {
             let copy = "COPY (SELECT 1) TO '\(archive.folder)/cursor'"
             let hidden = "FROM json_execute_serialized_sql(json_serialize_sql('SELECT 1'))"
             for sql in [copy, "SELECT 1; \(copy)", hidden] {
-                await #expect(throws: OversightError.self) { try await archive.csv(Archive.readOnly(sql)) }
+                await #expect(throws: Failure.self) { try await archive.csv(Archive.readOnly(sql)) }
             }
             let reopened = try Archive(folder: archive.folder)
             #expect(reopened.outcomeCount == 2)
@@ -219,13 +221,14 @@ struct ArchiveTests {
 
     @Test func anArchiveHasOneWriterAndOneCluster() async throws {
         func refusal(_ folder: String, cluster: Int) async -> String {
-            let error = await #expect(throws: OversightError.self) {
+            let error = await #expect(throws: Failure.self) {
                 try await ArchiveWriter(folder: folder, start: .sample(0, cluster: cluster), duckDB: DuckDB())
             }
             return error?.description ?? ""
         }
         try await withArchiveFolder { folder in
-            #expect(throws: OversightError.noArchive(folder: folder)) { try Archive(folder: folder) }
+            let missing = #expect(throws: Failure.self) { try Archive(folder: folder) }
+            #expect(missing?.code == .notFound)
             do {
                 let first = try await Self.writer(folder, writing: [], to: 0)
                 #expect(await refusal(folder, cluster: 1).contains("another exporter"))

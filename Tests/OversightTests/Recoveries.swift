@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-/// Finds out how many purchases were paid after all, although their first payment had failed.
+/// A model of the report `recoveries`: how many purchases were paid although their first payment had failed.
 ///
 /// ```
 ///   fails at bank 17 ──note──▶ fails at bank 18 ──note──▶ accepted      bank 17: 1 failed, 1 resumed, 1 recovered
@@ -9,20 +9,18 @@ import SuanpanWire
 ///
 /// A purchase counts once, for the bank and the reason of its first failure. Failures that nobody can repair do not
 /// count.
-package struct Recoveries: Sendable {
+struct Recoveries: Sendable {
     /// The purchases whose first failure was at the same bank, and for the same reason.
-    package struct Row: Hashable, Sendable {
-        package var bank: ParticipantID
-        package var reason: Outcome
-        package var failed = 0
+    struct Row: Hashable, Sendable {
+        var bank: ParticipantID
+        var reason: Outcome
+        var failed = 0
         /// Those for which another payment was tried.
-        package var resumed = 0
+        var resumed = 0
         /// Those that were paid.
-        package var recovered = 0
+        var recovered = 0
     }
 
-    /// The shards and business days of all received records that were not accepted, each as `shard << 16 | day`.
-    package private(set) var shardDays: Set<Int> = []
     private var failures: [(id: TransactionID, reason: Outcome)] = []
     /// The payment that has replaced each of these.
     private var successors: [TransactionID: TransactionID] = [:]
@@ -30,12 +28,11 @@ package struct Recoveries: Sendable {
     /// Nobody tries a purchase so often. Wrong notes may form a cycle.
     private static let longestChain = 1_000
 
-    package init() {}
+    init() {}
 
     /// Takes a regulator's notifications of all payments, in any order of the shards.
-    package mutating func receive(_ lines: [FeedLine]) {
+    mutating func receive(_ lines: [FeedLine]) {
         for line in lines where line.decision.outcomeCode != Outcome.accepted.rawValue {
-            shardDays.insert(Int(line.decision.shard.rawValue) << 16 | Int(line.payment.id.day.rawValue))
             guard let outcome = line.decision.outcome else { continue }
             if outcome == .noted, let resumption = line.payment.resumption {
                 successors[resumption.failed] = resumption.successor
@@ -44,11 +41,6 @@ package struct Recoveries: Sendable {
                 failures.append((line.payment.id, outcome))
             }
         }
-    }
-
-    /// The last payment for each purchase that was resumed. The caller queries their outcomes.
-    package var lastPayments: [TransactionID] {
-        failures.filter { !named.contains($0.id) && successors[$0.id] != nil }.map { lastPayment(after: $0.id) }
     }
 
     private func lastPayment(after first: TransactionID) -> TransactionID {
@@ -62,8 +54,8 @@ package struct Recoveries: Sendable {
 
     /// The most frequent failures first.
     ///
-    /// - Parameter accepted: those of `lastPayments` that are accepted.
-    package func rows(accepted: Set<TransactionID>) -> [Row] {
+    /// - Parameter accepted: the ids of all accepted payments.
+    func rows(accepted: Set<TransactionID>) -> [Row] {
         var rows: [Row] = []
         var indices: [UInt64: Int] = [:]
         for failure in failures where !named.contains(failure.id) {

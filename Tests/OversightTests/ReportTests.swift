@@ -14,7 +14,7 @@ extension Report {
 }
 
 struct ReportTests {
-    @Test func countsRecoveriesAsPaymentStatisticsDoes() async throws {
+    @Test func countsRecoveriesAsTheModelDoes() async throws {
         var (random, transfers) = (SeededRandom(seed: 3), Transfers())
         let outcomes: [Outcome] = [
             .accepted, .accountInsufficientFunds, .debtorTimeout, .debitDeclined, .accountBlocked,

@@ -205,7 +205,7 @@ struct RuleTests {
         }
     }
 
-    /// scripts/spark-test.sh runs it.
+    /// Tests/Judges/spark-test.sh runs it.
     @Test(.enabled(if: ProcessInfo.processInfo.environment["SUANPAN_TEST_SPARK"] != nil))
     func sparkFindsTheSameAlerts() async throws {
         try await withArchive(Story.all.lines) { archive in

@@ -1,5 +1,6 @@
 import Foundation
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanOversight
 import SuanpanText
 import SuanpanWire
@@ -111,7 +112,7 @@ struct TraceTests {
             )
             #expect(covered.warnings.isEmpty && open.endsEarly && open.coverage.hasSuffix("T00:00:06.000Z"))
             #expect(try await !archive.trace(theft, payments: 5).isCutShort)
-            await #expect(throws: OversightError.self) { try await archive.trace(theft, declined) }
+            await #expect(throws: Failure.self) { try await archive.trace(theft, declined) }
         }
     }
 
@@ -139,7 +140,7 @@ struct TraceTests {
         let theft = transfers.pay(1_000, from: 1, to: 2)
         let after = transfers.pay(800, from: 2, to: 3)
         try await withArchive(transfers.lines) { archive in
-            await #expect(throws: OversightError.self) { try await archive.trace(after, theft) }
+            await #expect(throws: Failure.self) { try await archive.trace(after, theft) }
             let trace = try await archive.trace(before, theft)
             #expect(trace.left == [2: 200, 3: 810])
         }

@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanSettlement
+import SuanpanToolTestKit
 import SuanpanWire
 import Testing
 

@@ -3,6 +3,7 @@ import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanSettlement
 import SuanpanText
+import SuanpanToolTestKit
 import SuanpanWire
 import Testing
 
@@ -11,7 +12,7 @@ struct CentralBankTests {
     private static let time = WallTime(5)
     private static let agent = ParticipantID(30)
 
-    private func money(_ bank: CentralBank, _ participant: UInt32) -> Int128? {
+    private func money(_ bank: CentralBank, _ participant: ParticipantID) -> Int128? {
         bank.accounts.first { $0.participant == participant }?.money
     }
 

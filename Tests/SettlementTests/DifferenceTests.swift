@@ -2,6 +2,7 @@ import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanISO20022
 import SuanpanSettlement
+import SuanpanToolTestKit
 import SuanpanWire
 import Testing
 

@@ -39,7 +39,10 @@ struct LayerTests {
         }
         let all = try folders(in: "Sources").flatMap(folders) + folders(in: "Tests")
         let difference = Set(all).symmetricDifference(targets.map(\.folder))
-        #expect(difference.subtracting(["Tests/Consumer", "Tests/Fuzzer", "Tests/Mutations"]) == [])
+        #expect(
+            difference.subtracting([
+                "Tests/Consumer", "Tests/Fuzzer", "Tests/Golden", "Tests/Judges", "Tests/Mutations",
+            ]) == [])
     }
 
     @Test func importsEqualDeclarations() throws {
@@ -62,8 +65,9 @@ struct LayerTests {
 
     /// Each of these dependencies would make an edit compile far more.
     @Test(arguments: [
-        ("LedgerTests", "LogStore"), ("ClientTests", "Ledger"), ("LocalCluster", "Ledger"), ("Gateway", "Ledger"),
-        ("GatewayModel", "NIOCore"), ("ISO20022", "NIOCore"), ("SimulatedBanks", "LocalCluster"), ("Cards", "FX"),
+        ("LedgerTests", "LogStore"), ("ClientTests", "Ledger"), ("Workspace", "Ledger"), ("Admin", "Faults"),
+        ("Gateway", "Ledger"),
+        ("GatewayModel", "NIOCore"), ("ISO20022", "NIOCore"), ("SimulatedBanks", "Workspace"), ("Cards", "FX"),
         ("Commands", "CEmbeddedFiles"),
     ])
     func noIndirectDependency(of name: String, on other: String) throws {

@@ -65,7 +65,10 @@ struct TidyTests {
     }
 
     /// For a `UInt64`, the compiler chooses `Double(bitPattern:)`.
-    @Test(arguments: sansIO + ["Service", "Node", "LocalCluster", "Workload", "Experiments", "Console", "Commands"])
+    @Test(
+        arguments: sansIO + [
+            "Service", "Node", "Workspace", "Admin", "Supervisor", "Workload", "Experiments", "Console", "Commands",
+        ])
     func noNumberIsMappedWithDoubleInit(target: String) throws {
         for file in try SourceFile.all(of: target) {
             for (number, line) in file.lines where line.contains("(Double.init)") {

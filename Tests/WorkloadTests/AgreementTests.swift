@@ -1,5 +1,6 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanSimulatedBanks
 import SuanpanTestKit
 import SuanpanWorkload
@@ -89,7 +90,7 @@ struct AgreementTests {
         let file = try #require(fopen(path, "a"))
         fputs("1,2,3\n", file)
         fclose(file)
-        let error = #expect(throws: LoadError.self) { try book.all() }
+        let error = #expect(throws: Failure.self) { try book.all() }
         #expect(error?.description == "\(path) has a damaged line, which you can remove: 1,2,3")
     }
 

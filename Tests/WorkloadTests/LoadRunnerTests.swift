@@ -2,6 +2,7 @@ import Glibc
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanTLS
 import SuanpanText
 import SuanpanWorkload
@@ -211,10 +212,11 @@ struct LoadRunnerTests {
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 1))
         configuration.identities = []
-        await #expect(throws: LoadError.noIdentity) { try await LoadRunner.run(configuration) }
+        let failure = await #expect(throws: Failure.self) { try await LoadRunner.run(configuration) }
+        #expect(failure?.code == .certificate)
         configuration = try Self.configuration(cluster, .rate(1_000, seconds: 1))
         configuration.journalPath = "/nowhere/journal"
-        await #expect(throws: LoadError.file(path: "/nowhere/journal", code: ENOENT)) {
+        await #expect(throws: Failure.file(path: "/nowhere/journal", action: "write", code: ENOENT)) {
             try await LoadRunner.run(configuration)
         }
     }

@@ -2,7 +2,9 @@ import Glibc
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanTestKit
+import SuanpanToolTestKit
 import SuanpanWire
 import SuanpanWorkload
 import Synchronization
@@ -199,12 +201,12 @@ struct MeasurementTests {
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .rate(1_000, seconds: 1))
         configuration.connections = 2
-        await #expect(throws: LoadError.self) { try await LoadRunner.run(configuration) }
+        await #expect(throws: Failure.self) { try await LoadRunner.run(configuration) }
         configuration.connections = 3
         configuration.warmUpSeconds = 1
-        await #expect(throws: LoadError.self) { try await LoadRunner.run(configuration) }
+        await #expect(throws: Failure.self) { try await LoadRunner.run(configuration) }
         configuration.warmUpSeconds = 0
         configuration.requestsPerShard = 0
-        await #expect(throws: LoadError.self) { try await LoadRunner.run(configuration) }
+        await #expect(throws: Failure.self) { try await LoadRunner.run(configuration) }
     }
 }

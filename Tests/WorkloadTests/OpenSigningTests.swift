@@ -2,10 +2,10 @@ import NIOCore
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
-import SuanpanLocalCluster
 import SuanpanSimulatedBanks
 import SuanpanTestKit
 import SuanpanWorkload
+import SuanpanWorkspace
 import Testing
 
 @Suite("Signings whose outcome no bank has received", .serialized)

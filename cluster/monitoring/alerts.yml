@@ -267,7 +267,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of node {{ $labels.node }} expires in {{ $value | humanizeDuration }}."
-          remedy: "Rotate its CA, which expires too: suanpan cluster certificates --new-authority<%dir%>"
+          remedy: "Rotate its CA, which expires too: suanpan cluster certificates new-authority<%dir%>"
           runbook: "docs/operating/runbook.md#certificates"
       # a loop iteration took over 0.1 s: a bug
       - alert: SuanpanEventLoopStall
@@ -410,7 +410,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A card issuer's books may differ from the ledger."
-          remedy: "List what is open: suanpan gateway card-link --list<%dir%>"
+          remedy: "List what is open: suanpan gateway card-link list<%dir%>"
           runbook: "docs/operating/runbook.md#cards-fail"
       # a backup is over 10 s behind, or has stopped within the last day
       - alert: SuanpanBackupBehind
@@ -429,5 +429,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of gateway {{ $labels.gateway }} expires in {{ $value | humanizeDuration }}."
-          remedy: "Rotate its CA, which expires too: suanpan cluster certificates --new-authority<%dir%>"
+          remedy: "Rotate its CA, which expires too: suanpan cluster certificates new-authority<%dir%>"
           runbook: "docs/operating/runbook.md#certificates"

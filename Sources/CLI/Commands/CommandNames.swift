@@ -1,5 +1,5 @@
 import ArgumentParser
-import SuanpanLocalCluster
+import SuanpanCommandSupport
 import SuanpanText
 
 /// Finds a command that does not exist, and names the right one. The argument parser would call it an unexpected
@@ -7,7 +7,7 @@ import SuanpanText
 enum CommandNames {
     /// Checks the commands at the beginning of the arguments. A command with subcommands takes no other arguments, so
     /// the word after it must be one of them.
-    static func check(_ arguments: [String]) throws(FlagError) {
+    static func check(_ arguments: [String]) throws(Failure) {
         var command = Suanpan.configuration
         var path = command.name
         // 'suanpan help cluster up' explains 'suanpan cluster up'.
@@ -18,7 +18,7 @@ enum CommandNames {
                 // An id is an argument of the default subcommand, as in 'suanpan payment 17-1-20261123-42'.
                 if command.defaultSubcommand != nil, word.first?.isNumber == true { return }
                 if command.defaultSubcommand == BackupRun.self { return }
-                throw FlagError("unknown command '\(word)' of '\(path)'\(advice(word, commands))")
+                throw Failure.usage("unknown command '\(word)' of '\(path)'\(advice(word, commands))")
             }
             command = next
             path += " \(word)"

@@ -1,16 +1,19 @@
 import ArgumentParser
 import Glibc
+import SuanpanBackup
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCodes
 import SuanpanCommandSupport
 import SuanpanConfiguration
-import SuanpanLocalCluster
+import SuanpanISO20022
 import SuanpanNode
-import SuanpanOversight
+import SuanpanProducts
+import SuanpanSQL
 import SuanpanSettlement
+import SuanpanSupervisor
 import SuanpanTLS
-import SuanpanWorkload
+import SuanpanWorkspace
 
 /// Reads the command line and runs the command. Every error becomes one message and one exit code.
 package enum Program {
@@ -52,7 +55,7 @@ package enum Program {
     private static func end(_ code: Int32) -> Never { exit(Terminal.exitCode(code)) }
 
     /// Only a token may be negative. The argument parser would take a negative number for a flag, and miss the value.
-    private static func refuseNegativeNumbers(_ arguments: [String]) throws(FlagError) {
+    private static func refuseNegativeNumbers(_ arguments: [String]) throws(Failure) {
         // The shell's request for completions has the words of the user after '--'.
         let words = arguments.prefix { $0 != "--" }
         let number = words.indices.first {
@@ -61,46 +64,50 @@ package enum Program {
         }
         guard let number else { return }
         let flag = number > 0 && words[number - 1].hasPrefix("--") ? "\(words[number - 1]) " : ""
-        throw FlagError("\(flag)\(words[number]): give a positive number")
+        throw Failure.usage("\(flag)\(words[number]): give a positive number")
     }
 
     /// Prints the error, and returns the exit code.
     ///
     /// - Parameter isRepeated: see `PaymentRetry`.
-    package static func report(_ error: any Error, isRepeated: Bool) -> Int32 {
-        let code = report(error)
-        guard isRepeated, code == ExitStatus.failed, !(error is ExitCode || error is NotPaid) else { return code }
-        Terminal.note("the outcome is unknown: an earlier try may have been accepted, so do not pay in another way")
-        return ExitStatus.unknown
+    package static func report(_ error: any Error, isRepeated: Bool = false) -> Int32 {
+        if let code = error as? ExitCode { return code.rawValue }
+        // The node has written it to its log, which is standard error.
+        if let error = error as? NodeFailure {
+            return error.isConfiguration ? ExitStatus.configuration : ExitStatus.failed
+        }
+        // The argument parser also throws its help and the version.
+        guard !Suanpan.exitCode(for: error).isSuccess else {
+            Terminal.out(Suanpan.fullMessage(for: error))
+            return ExitStatus.ok
+        }
+        let failure = isRepeated ? failure(for: error).inRetry : failure(for: error)
+        Terminal.report(failure, asJSON: CommandLine.arguments.contains("--json"))
+        return failure.exitCode
     }
 
-    private static func report(_ error: any Error) -> Int32 {
-        let code: Int32
+    /// Gives a code to the errors of the libraries below the tools.
+    private static func failure(for error: any Error) -> Failure {
+        let code: Failure.Code
         switch error {
-        case let code as ExitCode: return code.rawValue
-        case is CancellationError: return report(LaunchError.interrupted)
-        // The node has written it to its log, which is standard error.
-        case let error as NodeFailure: return error.isConfiguration ? ExitStatus.configuration : ExitStatus.failed
-        case let error as LaunchError: code = error.exitCode
-        case ClientError.outcomeUnknown(.cancelled): return report(LaunchError.interrupted)
-        case is ConfigurationError, ClientError.misconfigured: code = ExitStatus.configuration
-        case OversightError.noDuckDB: code = ExitStatus.configuration
-        case is OversightError: code = ExitStatus.failed
-        case is FlagError: code = ExitStatus.usage
-        case is LoadError, is ClientError, is SettlementError, is DirectoryFile.ImportError, is CodeError, is NotPaid:
-            code = ExitStatus.failed
+        case let failure as Failure: return failure
+        case is CancellationError, ClientError.outcomeUnknown(.cancelled): return .interrupted
+        case let refusal as QRRefusal: return Failure(refusal)
+        case is ConfigurationError, ClientError.misconfigured: code = .configuration
+        case ClientError.outcomeUnknown(.expired): code = .expired
+        case let error as ClientError: code = error.isTransient ? .unavailable : .refused
+        case is SettlementError: code = .notSettled
+        case is DirectoryFile.ImportError, is Schemas.LoadError: code = .invalidFile
+        case is CodeError: code = .invalidQRCode
+        case is BackupError: code = .backup
+        case is StoreError: code = .file
+        case is SocketError: code = .portInUse
+        case is TLSError: code = .certificate
         default:
-            code = Suanpan.exitCode(for: error).rawValue
-            // The argument parser also throws its help and the version.
-            guard code != ExitStatus.ok else {
-                Terminal.out(Suanpan.fullMessage(for: error))
-                return code
-            }
-            Terminal.note("suanpan: \(code == ExitStatus.usage ? usageMessage(error) : Suanpan.message(for: error))")
-            return code
+            let isUsage = Suanpan.exitCode(for: error).rawValue == ExitStatus.usage
+            return isUsage ? .usage(usageMessage(error)) : Failure(.unexpected, Suanpan.message(for: error))
         }
-        Terminal.note("suanpan: \(error)")
-        return code
+        return Failure(code, "\(error)")
     }
 
     /// An error of the argument parser in the style of all others: what is wrong, then what to do.

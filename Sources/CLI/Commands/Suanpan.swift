@@ -1,5 +1,6 @@
 import ArgumentParser
-import SuanpanLocalCluster
+import SuanpanCommandSupport
+import SuanpanWorkspace
 
 struct Suanpan: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -7,6 +8,8 @@ struct Suanpan: ParsableCommand {
         abstract: "Run, load, fault-test and audit a payment-clearing cluster.",
         discussion: """
             Commands that show data print JSON with --json. Durations have a unit: 200ms, 5s, 2m, 1h.
+
+            An error has a code, as in [noCluster]. With --json, it is a line of JSON on standard error.
 
             Completion in bash: source <(suanpan --generate-completion-script bash)
 
@@ -47,4 +50,7 @@ struct WorkspaceOptions: ParsableArguments {
     var dir: String?
 
     var workspace: Workspace { Workspace(path: dir) }
+
+    /// The argument parser calls this before the command runs.
+    func validate() { Terminal.workspace = workspace.explicitPath }
 }

@@ -34,7 +34,7 @@ extension CentralBank {
     func difference(to sums: Settlement) -> Difference {
         var positions = Dictionary(uniqueKeysWithValues: sums.positions.map { ($0.participant, $0) })
         for account in accounts {
-            let id = ParticipantID(account.participant)
+            let id = account.participant
             let (net, due) = (positions[id]?.net ?? 0, positions[id]?.due ?? 0)
             positions[id] = NetPosition(
                 participant: id, currency: account.currency, net: net - account.net, due: due - account.due)

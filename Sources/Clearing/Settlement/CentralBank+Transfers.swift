@@ -16,14 +16,14 @@ extension CentralBank {
         }
 
         package let number: UInt64
-        package let participant: UInt32
+        package let participant: ParticipantID
         /// The settlement agent. With another one the id would be another too, and the ledger would book it again.
-        package let agent: UInt32
+        package let agent: ParticipantID
         package let currency: UInt16
         package let amount: UInt64
         package let isWithdrawal: Bool
         /// The business day and the sequence of the id. The first sequence is the number.
-        fileprivate var day: UInt16
+        fileprivate var day: BusinessDay
         fileprivate var sequence: UInt64
         package fileprivate(set) var state = State.open
         /// It moves nothing here, and is done from the start. See `TransferRepair`.
@@ -32,7 +32,7 @@ extension CentralBank {
         /// The record with which the settlement agent reports the transfer to the ledger.
         package var record: Instruction {
             let id = TransactionID(
-                debtor: ParticipantID(participant), instructing: ParticipantID(agent), day: BusinessDay(day),
+                debtor: participant, instructing: agent, day: day,
                 sequence: sequence)
             let kind: InstructionKind = isWithdrawal ? .withdrawal : .deposit
             var record = Instruction(id: id, kind: kind, amount: amount, currency: currency, creditor: .none)
@@ -57,7 +57,7 @@ extension CentralBank {
     /// Deposits less withdrawals, as far as they are done. The ledger must have the same sums.
     package var prefunded: [ParticipantID: Int128] {
         transfers.filter { $0.state == .done && !$0.isCorrection }.reduce(into: [:]) { sums, one in
-            sums[ParticipantID(one.participant), default: 0] += Int128(one.amount) * (one.isWithdrawal ? -1 : 1)
+            sums[one.participant, default: 0] += Int128(one.amount) * (one.isWithdrawal ? -1 : 1)
         }
     }
 
@@ -71,18 +71,18 @@ extension CentralBank {
         on day: BusinessDay, at time: WallTime
     ) throws(Refusal) -> Transfer {
         let same = transfers.last { old in
-            old.state == .open && old.day == day.rawValue && old.participant == participant.id.rawValue
+            old.state == .open && old.day == day && old.participant == participant.id
                 && old.amount == amount && old.isWithdrawal == isWithdrawal
         }
         if let same { throw .notFinished(same.number) }
         if !isWithdrawal {
-            guard !behaviour.short.contains(participant.id.rawValue) else { throw .short(participant.id) }
+            guard !behaviour.short.contains(participant.id) else { throw .short(participant.id) }
             add(Int128(amount), to: participant.id, participant.currency)
         }
         sequence = max(sequence + 1, time.milliseconds)
         let transfer = Transfer(
-            number: sequence, participant: participant.id.rawValue, agent: agent.rawValue,
-            currency: participant.currency, amount: amount, isWithdrawal: isWithdrawal, day: day.rawValue,
+            number: sequence, participant: participant.id, agent: agent,
+            currency: participant.currency, amount: amount, isWithdrawal: isWithdrawal, day: day,
             sequence: sequence)
         transfers.append(transfer)
         return transfer
@@ -92,13 +92,13 @@ extension CentralBank {
     mutating func correct(
         _ amount: Int128, of owner: ParticipantID, by agent: ParticipantID, on day: BusinessDay, at time: WallTime
     ) {
-        guard let other = transfers.last(where: { $0.participant == owner.rawValue }) else { return }
+        guard let other = transfers.last(where: { $0.participant == owner }) else { return }
         sequence = max(sequence + 1, time.milliseconds)
         transfers.append(
             Transfer(
-                number: sequence, participant: owner.rawValue, agent: agent.rawValue, currency: other.currency,
+                number: sequence, participant: owner, agent: agent, currency: other.currency,
                 amount: min(UInt64(clamping: amount.magnitude), Limits.maximumAmount), isWithdrawal: amount < 0,
-                day: day.rawValue, sequence: sequence, state: .done, isCorrection: true))
+                day: day, sequence: sequence, state: .done, isCorrection: true))
     }
 
     package func transfer(_ number: UInt64) throws(Refusal) -> Transfer {
@@ -146,7 +146,7 @@ extension CentralBank {
         transfers[index].state = isAccepted ? .done : .refused
         // The money leaves the settlement agent if a withdrawal was allowed, or if a deposit was not.
         if transfer.isWithdrawal == isAccepted {
-            add(-Int128(transfer.amount), to: ParticipantID(transfer.participant), transfer.currency)
+            add(-Int128(transfer.amount), to: transfer.participant, transfer.currency)
         }
     }
 
@@ -155,7 +155,7 @@ extension CentralBank {
     /// Returns the transfer as it is now. If somebody else has moved it meanwhile, it stays there: the ledger may have
     /// booked it under that id, and would book it again under a third one.
     package mutating func move(_ old: Transfer, to day: BusinessDay) throws(Refusal) -> Transfer {
-        if old.state == .open, let index = transfers.firstIndex(of: old) { transfers[index].day = day.rawValue }
+        if old.state == .open, let index = transfers.firstIndex(of: old) { transfers[index].day = day }
         return try transfer(old.number)
     }
 }

@@ -9,7 +9,7 @@ import SuanpanWire
 package struct CentralBank: Codable, Hashable, Sendable {
     package struct Account: Codable, Hashable, Sendable {
         /// A direct participant. Its account is also for those that it sponsors.
-        package let participant: UInt32
+        package let participant: ParticipantID
         package let currency: UInt16
         /// In minor units.
         package fileprivate(set) var money: Int128 = 0
@@ -20,13 +20,12 @@ package struct CentralBank: Codable, Hashable, Sendable {
 
     /// A settled window.
     package struct Booking: Codable, Hashable, Sendable {
-        package let window: UInt32
+        package let window: WindowID
         /// The digest as 16 hexadecimal digits.
         package let digest: String
-        /// Microseconds since 1970.
-        package let time: UInt64
+        package let time: WallTime
         /// The participants that could not pay what was due. Their collateral has paid it.
-        package let inDefault: [UInt32]
+        package let inDefault: [ParticipantID]
         /// What was booked, if it is the first booking after a loss. It settles all windows up to this one.
         package var difference: Difference?
     }
@@ -38,13 +37,13 @@ package struct CentralBank: Codable, Hashable, Sendable {
         /// The percentage of replies that are lost. The central bank has booked the window nevertheless.
         package var lostReplies = 0
         /// These participants have no money of their own at the central bank.
-        package var short: [UInt32] = []
+        package var short: [ParticipantID] = []
     }
 
     /// Why the central bank books nothing.
     package enum Refusal: Error, Hashable, Sendable, CustomStringConvertible {
         case otherDigest(WindowID, booked: String)
-        case notNext(WindowID, last: UInt32)
+        case notNext(WindowID, last: WindowID)
         /// A recovery has recorded a newer epoch than the cluster's.
         case oldEpoch(Epoch, recorded: Epoch)
         /// The cluster has settled a difference that these books lack.
@@ -59,7 +58,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
             switch self {
             case .otherDigest(let window, let booked):
                 "it has booked window \(window) with other positions (digest \(booked)). \(Self.copiedBack)"
-            case .notNext(let window, let last) where window.rawValue <= last:
+            case .notNext(let window, let last) where window <= last:
                 "it has booked the windows up to \(last), and the cluster has not even settled window \(window). "
                     + Self.copiedBack
             case .oldEpoch(let epoch, let recorded):
@@ -110,7 +109,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
     package mutating func record(_ new: Epoch) { epoch = max(epoch, new) }
 
     /// The last window that is booked; 0 = none.
-    package var lastWindow: WindowID { WindowID(bookings.last?.window ?? 0) }
+    package var lastWindow: WindowID { bookings.last?.window ?? .zero }
 
     /// Whether a recovery has recorded an epoch whose difference is not booked.
     package var awaitsDifference: Bool { settledEpoch < epoch }
@@ -121,7 +120,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
     package func require(_ directory: WindowReply) throws(Refusal) {
         try require(directory.epoch)
         guard directory.settledEpoch == directory.epoch, lastWindow >= directory.windows.open else { return }
-        throw .notNext(directory.windows.open, last: lastWindow.rawValue)
+        throw .notNext(directory.windows.open, last: lastWindow)
     }
 
     func require(_ other: Epoch) throws(Refusal) {
@@ -132,7 +131,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
     /// with the same digest is booked once, and gets the same reply each time.
     package mutating func settle(_ settlement: Settlement, at time: WallTime) throws(Refusal) -> Booking {
         try require(settlement.epoch)
-        if let earlier = bookings.last(where: { $0.window == settlement.window.rawValue }) {
+        if let earlier = bookings.last(where: { $0.window == settlement.window }) {
             guard earlier.digest == settlement.digestText else {
                 throw .otherDigest(settlement.window, booked: earlier.digest)
             }
@@ -141,11 +140,11 @@ package struct CentralBank: Codable, Hashable, Sendable {
         let agreed = settlement.isCumulative && agreed?.epoch == settlement.epoch ? agreed : nil
         guard agreed != nil || settlement.epoch == settledEpoch else { throw .noDifference(settlement.epoch) }
         guard settlement.window > lastWindow, settlement.window == agreed?.window ?? lastWindow.next else {
-            throw .notNext(settlement.window, last: lastWindow.rawValue)
+            throw .notNext(settlement.window, last: lastWindow)
         }
         let difference = agreed == nil ? nil : difference(to: settlement)
         // The loss may have come before the directory knew of a default.
-        let unsettled = bookings.filter { $0.window > agreed?.settled.rawValue ?? .max }
+        let unsettled = bookings.filter { $0.window > agreed?.settled ?? WindowID(.max) }
         var inDefault = Set(unsettled.flatMap(\.inDefault))
         // If one position cannot be booked, nothing is.
         var changed = self
@@ -157,11 +156,11 @@ package struct CentralBank: Codable, Hashable, Sendable {
             guard money >= 0 else {
                 throw .overdrawn(position.participant, by: Money(-money, currency: position.currency))
             }
-            let isShort = behaviour.short.contains(position.participant.rawValue)
-            if isShort, position.due > 0 { inDefault.insert(position.participant.rawValue) }
+            let isShort = behaviour.short.contains(position.participant)
+            if isShort, position.due > 0 { inDefault.insert(position.participant) }
         }
         let booking = Booking(
-            window: settlement.window.rawValue, digest: settlement.digestText, time: time.rawValue,
+            window: settlement.window, digest: settlement.digestText, time: time,
             inDefault: inDefault.sorted(), difference: difference)
         changed.settledEpoch = settlement.epoch
         changed.bookings = changed.bookings.suffix(Self.keptBookings - 1) + [booking]
@@ -171,7 +170,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
 
     /// What the settlement agent holds for a direct participant, in minor units.
     package func money(of participant: ParticipantID) -> Int128 {
-        accounts.first { $0.participant == participant.rawValue }?.money ?? 0
+        accounts.first { $0.participant == participant }?.money ?? 0
     }
 
     /// Whether the next reply is lost. The lost ones are spread evenly, beginning with the first.
@@ -183,9 +182,9 @@ package struct CentralBank: Codable, Hashable, Sendable {
     /// Returns the index of the account.
     @discardableResult
     mutating func add(_ amount: Int128, to participant: ParticipantID, _ currency: UInt16) -> Int {
-        let index = accounts.partitionPoint { $0.participant < participant.rawValue }
-        if index == accounts.count || accounts[index].participant != participant.rawValue {
-            accounts.insert(Account(participant: participant.rawValue, currency: currency), at: index)
+        let index = accounts.partitionPoint { $0.participant < participant }
+        if index == accounts.count || accounts[index].participant != participant {
+            accounts.insert(Account(participant: participant, currency: currency), at: index)
         }
         accounts[index].money += amount
         return index

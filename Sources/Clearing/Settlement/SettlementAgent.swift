@@ -198,7 +198,7 @@ package struct SettlementAgent: Sendable {
     package mutating func received(_ booking: CentralBank.Booking?) -> Progress {
         guard case .book(let settlement) = step else { preconditionFailure("nothing was submitted") }
         work?.booking = booking
-        work?.defaulters = booking?.inDefault.map { ParticipantID($0) } ?? []
+        work?.defaulters = booking?.inDefault ?? []
         // The booking may be old. Before it declares a default, the agent makes sure that the window is not settled.
         isStale = booking?.inDefault.isEmpty != true
         return booking == nil ? .waiting(settlement.window, .centralBank) : .advanced

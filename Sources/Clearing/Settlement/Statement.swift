@@ -107,6 +107,8 @@ package struct StatementCollector: Sendable {
     private var payments: [BookedPayment] = []
     /// The sums of the payments received so far.
     package private(set) var sums: SettlementRow
+    /// The net positions that the received payments of other windows add up to.
+    package private(set) var otherNets: [WindowID: Int128] = [:]
 
     package init(participant: ParticipantID, window: WindowID) {
         self.participant = participant
@@ -117,17 +119,16 @@ package struct StatementCollector: Sendable {
     /// Takes the payments of this window. Deposits and withdrawals are in no window, and some signings pay nothing.
     package mutating func receive(_ lines: [FeedLine]) {
         for line in lines {
-            guard line.decision.window == window, line.decision.outcomeCode == Outcome.accepted.rawValue,
+            guard line.decision.outcomeCode == Outcome.accepted.rawValue,
                 line.payment.kind?.isPayment == true, line.payment.amount > 0
             else { continue }
             let payment = line.payment
-            if payment.id.debtor == participant {
-                sums.debits += UInt128(payment.amount)
-                sums.debitCount += 1
-            } else {
-                sums.credits += UInt128(payment.amount)
-                sums.creditCount += 1
+            let isCredit = payment.id.debtor != participant
+            guard line.decision.window == window else {
+                otherNets[line.decision.window, default: 0] += Int128(payment.amount) * (isCredit ? 1 : -1)
+                continue
             }
+            sums.add(payment.amount, isCredit: isCredit)
             payments.append(
                 BookedPayment(
                     key: PaymentKey(payment.id), amount: payment.amount, reference: payment.reference,
@@ -138,11 +139,7 @@ package struct StatementCollector: Sendable {
     /// Whether the payments so far are those of the closed report.
     ///
     /// - Parameter report: `nil` = the participant has no payments in this window.
-    package func isComplete(_ report: SettlementRow?) -> Bool {
-        let report = report ?? SettlementRow(participant: participant, currency: 0)
-        return sums.debits == report.debits && sums.credits == report.credits
-            && sums.debitCount == report.debitCount && sums.creditCount == report.creditCount
-    }
+    package func isComplete(_ report: SettlementRow?) -> Bool { sums.hasPayments(of: report) }
 
     /// The statement. The collector is empty afterwards.
     package mutating func take() -> Statement {
@@ -150,5 +147,19 @@ package struct StatementCollector: Sendable {
         swap(&all, &payments)
         all.sort { $0.key < $1.key }
         return Statement(participant: participant, window: window, payments: all)
+    }
+}
+
+extension SettlementRow {
+    package mutating func add(_ amount: UInt64, isCredit: Bool) {
+        if isCredit { credits += UInt128(amount) } else { debits += UInt128(amount) }
+        if isCredit { creditCount += 1 } else { debitCount += 1 }
+    }
+
+    /// Whether the sums and counts equal those of a report's row. A participant without payments has no row.
+    package func hasPayments(of report: SettlementRow?) -> Bool {
+        let report = report ?? SettlementRow(participant: participant, currency: 0)
+        return debits == report.debits && credits == report.credits
+            && debitCount == report.debitCount && creditCount == report.creditCount
     }
 }

@@ -33,7 +33,7 @@ struct TransferRepair: Sendable {
     private var positions: [PositionReply] = []
     private var final: Set<TransactionID> = []
     /// The participants whose positions are right.
-    private var equal: Set<UInt32> = []
+    private var equal: Set<ParticipantID> = []
 
     init(_ directory: WindowReply, shards: Int) {
         (epoch, settled, window) = (directory.epoch, directory.windows.settled, directory.windows.settled.next)
@@ -77,17 +77,17 @@ struct TransferRepair: Sendable {
             obstacle = try take(result, of: transfer, &bank, on: days[id.debtor] ?? today) ?? obstacle
         }
         let (busy, prefunded) = (Set(unfinished(bank).map(\.participant)), bank.prefunded)
-        for position in positions where !busy.contains(position.participant.rawValue) {
+        for position in positions where !busy.contains(position.participant) {
             let owner = position.participant
             let missing = prefunded[owner, default: 0] - position.prefunded
             if missing == 0 {
-                equal.insert(owner.rawValue)
+                equal.insert(owner)
             } else {
                 bank.correct(missing, of: owner, by: agent, on: days[owner] ?? today, at: time)
             }
         }
         (replies, positions, unsent) = ([], [], unfinished(bank).reversed())
-        unread = Set(bank.transfers.map(\.participant)).subtracting(equal).sorted().map { ParticipantID($0) }
+        unread = Set(bank.transfers.map(\.participant)).subtracting(equal).sorted()
         if unread.isEmpty, shards.isEmpty {
             bank.agreed = .init(epoch: epoch, window: max(window, bank.lastWindow.next), settled: settled)
         }

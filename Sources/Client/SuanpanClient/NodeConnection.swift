@@ -15,6 +15,15 @@ package enum NodeError: Error, Hashable, Sendable, CustomStringConvertible {
     case timeout
     case refused(Refusal)
 
+    /// Whether the same request may succeed later.
+    package var isTransient: Bool {
+        switch self {
+        case .unreachable, .lost, .timeout: true
+        case .refused(let refusal): refusal.code.isTransient
+        case .certificate: false
+        }
+    }
+
     package var description: String {
         switch self {
         case .unreachable(let text), .certificate(let text), .lost(let text): text
@@ -24,52 +33,42 @@ package enum NodeError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// An operator's connection to one node. Unlike a client, it needs no map, and fails at once if the node is down. It
+/// A connection to one node. Unlike a client, it needs no map, and fails at once if the node is down. A shared one
 /// stays open while it is used, so polling needs no handshakes. All connections belong to one event loop.
-final class NodeConnection: SecureConnectionDelegate {
-    struct Key: Hashable, Sendable {
-        var certificates: Certificates
-        var cluster: ClusterID
-        var host: String
-        var port: UInt16
-        /// `nil` = any node of the cluster may be there.
-        var node: NodeID?
-        /// The name of the own certificate.
-        var holder = "operator"
-    }
-
+private final class NodeConnection: SecureConnectionDelegate {
     typealias Reply = Result<[UInt8], NodeError>
 
     private static let loop = MultiThreadedEventLoopGroup.singleton.next()
-    private static let all = NIOLoopBoundBox.makeBoxSendingValue([Key: NodeConnection](), eventLoop: loop)
+    private static let all = NIOLoopBoundBox.makeBoxSendingValue([String: NodeConnection](), eventLoop: loop)
     /// Requests wait at least until the connection is this old, because a handshake takes several round trips.
     private static let handshakeTime = TimeAmount.seconds(1)
     /// A connection ends when it has been idle for this long, or when its node has not replied for this long.
     private static let silence = TimeAmount.seconds(3)
 
-    private let key: Key
+    private let endpoint: NodeEndpoint
     private let opened = NIODeadline.now()
     /// When something arrived last, or when the first request after that was sent.
     private var silentSince = NIODeadline.now()
     private var isReplyDue = true
     private var link: SecureConnection?
+    private var isOpen = true
     private var isEstablished = false
     private var unsent = WireWriter()
     private var decoder = FrameDecoder()
     private var waiters: [UInt64: (reply: CheckedContinuation<Reply, Never>, timer: Scheduled<Void>)] = [:]
     private var lastRequest: UInt64 = 0
 
-    private init(_ key: Key) {
-        self.key = key
-        Hello(cluster: key.cluster, side: .client, name: "suanpan").encode(request: 0, into: &unsent)
+    private init(_ endpoint: NodeEndpoint) {
+        self.endpoint = endpoint
+        Hello(cluster: endpoint.cluster, side: .client, name: "suanpan").encode(request: 0, into: &unsent)
     }
 
-    static func send<Sent: Request>(_ request: Sent, to key: Key, within time: Duration) async -> Reply {
+    static func send<Sent: Request>(_ request: Sent, to endpoint: NodeEndpoint, within time: Duration) async -> Reply {
         await withCheckedContinuation { reply in
             loop.execute {
-                let known = all.value[key]
-                let connection = known ?? NodeConnection(key)
-                all.value[key] = connection
+                let known = endpoint.key.flatMap { all.value[$0] }
+                let connection = known ?? NodeConnection(endpoint)
+                if let key = endpoint.key { all.value[key] = connection }
                 connection.send(request, within: TimeAmount(time), reply)
                 if known == nil { connection.open() }
             }
@@ -99,24 +98,23 @@ final class NodeConnection: SecureConnectionDelegate {
         guard let waiter = waiters.removeValue(forKey: number) else { return }
         waiter.timer.cancel()
         waiter.reply.resume(returning: reply)
+        if endpoint.key == nil { end(.lost("its only request has ended")) }
     }
 
     // MARK: - Beginning and end
-
-    private var isOpen: Bool { Self.all.value[key] === self }
 
     /// The certificate is read for each connection, because it may have been renewed.
     private func open() {
         let context: TLSContext
         do {
             TLSContext.keepLibraryAtExit()
-            context = try TLSContext(role: .client, credentials: key.certificates.credentials(key.holder))
+            context = try TLSContext(role: .client, credentials: endpoint.credentials())
         } catch {
             return end(.certificate("\(error)"))
         }
-        watch()
+        if endpoint.key != nil { watch() }
         ClientBootstrap(group: Self.loop).connectTimeout(Self.silence * 2)
-            .connect(toHost: key.host, port: Int(key.port), names: .system, on: Self.loop) { [self] result in
+            .connect(toHost: endpoint.host, port: endpoint.port, names: .system, on: Self.loop) { [self] result in
                 do {
                     let channel = try result.get()
                     guard isOpen else { return channel.close(promise: nil) }
@@ -140,7 +138,8 @@ final class NodeConnection: SecureConnectionDelegate {
 
     private func end(_ error: NodeError) {
         guard isOpen else { return }
-        Self.all.value[key] = nil
+        isOpen = false
+        if let key = endpoint.key { Self.all.value[key] = nil }
         for number in waiters.keys { finish(number, .failure(error)) }
         // Not now, because the TLS session may be at work.
         Self.loop.assumeIsolated().execute { [self] in link.take()?.close() }
@@ -150,8 +149,11 @@ final class NodeConnection: SecureConnectionDelegate {
 
     func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity) {
         // Every participant has a certificate from the same authority.
-        guard let node = peer.authority(in: key.cluster).node, key.node ?? node == node else {
-            return end(.certificate("\(connection.remoteAddress) has the certificate of \(peer)"))
+        guard let node = peer.authority(in: endpoint.cluster).node else {
+            return end(.certificate("\(connection.remoteAddress) is no node of cluster \(endpoint.cluster)"))
+        }
+        if let expected = endpoint.node, expected != node {
+            return end(.certificate("\(connection.remoteAddress) is node \(node), not node \(expected)"))
         }
         isEstablished = true
         flush()
@@ -177,10 +179,36 @@ final class NodeConnection: SecureConnectionDelegate {
     }
 }
 
-extension NodeConnection.Key {
-    /// Sends it again if the connection is lost: that may have been one to the node's previous process.
-    func send<Sent: Request>(
-        _ request: Sent, within time: Duration, retries: Bool = true
+/// One node's address, and the certificate with which to call it. It also reaches a node on an empty disk.
+package struct NodeEndpoint: Sendable {
+    fileprivate let cluster: ClusterID
+    fileprivate let host: String
+    fileprivate let port: Int
+    fileprivate let node: NodeID?
+    fileprivate let credentials: @Sendable () throws -> TLSCredentials
+    /// Requests with the same key share a connection.
+    fileprivate let key: String?
+
+    /// - Parameters:
+    ///   - node: the node that must have this address; `nil` allows any node of the cluster.
+    ///   - holder: names the certificate, so that its requests share one connection. Without it, each request has a
+    ///     connection of its own, and waits for a silent node until its timeout.
+    package init(
+        host: String, port: Int, node: NodeID? = nil, of cluster: ClusterID, sharedBy holder: String? = nil,
+        credentials: @escaping @Sendable () throws -> TLSCredentials
+    ) {
+        self.cluster = cluster
+        self.host = host
+        self.port = port
+        self.node = node
+        self.credentials = credentials
+        key = holder.map { "\(cluster) \(node ?? .zero) \(host) \(port) \($0)" }
+    }
+
+    /// - Parameter retries: whether to send it again if the connection is lost. A shared connection may have led to the
+    ///   node's previous process.
+    package func send<Sent: Request>(
+        _ request: Sent, within time: Duration, retries: Bool = false
     ) async throws(NodeError) -> Sent.Reply {
         var reply = await NodeConnection.send(request, to: self, within: time)
         if retries, case .failure(.lost) = reply { reply = await NodeConnection.send(request, to: self, within: time) }

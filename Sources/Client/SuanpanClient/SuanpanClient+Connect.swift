@@ -62,10 +62,11 @@ extension SuanpanClient {
         for attempt in 0... {
             let (host, port) = nodes[attempt % nodes.count]
             do {
-                return try await ClusterRequest().sendOnce(to: host, port: port, of: cluster, credentials).topology
+                let endpoint = NodeEndpoint(host: host, port: port, of: cluster) { credentials }
+                return try await endpoint.send(ClusterRequest(), within: .seconds(2)).topology
             } catch {
-                guard error.isTransient else { throw error }
-                if case .refused(let refusal) = error { failure = refusal.message }
+                failure = "\(host):\(port): \(error)"
+                guard error.isTransient else { throw .misconfigured(failure) }
             }
             guard .now < end else { break }
             guard (try? await Task.sleep(for: .milliseconds(100))) != nil else { throw .outcomeUnknown(.cancelled) }

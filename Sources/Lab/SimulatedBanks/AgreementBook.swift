@@ -1,4 +1,5 @@
 import Glibc
+import SuanpanCommandSupport
 import SuanpanWorkload
 
 /// The agreements that the simulated banks of a cluster keep, in a file.
@@ -18,22 +19,22 @@ package final class AgreementBook {
     private var unfinished: [UInt8] = []
 
     /// Makes the file if there is none.
-    package init(path: String) throws(LoadError) {
+    package init(path: String) throws(Failure) {
         self.path = path
         descriptor = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw .file(path: path, code: errno) }
+        guard descriptor >= 0 else { throw .file(path: path, action: "write", code: errno) }
     }
 
     deinit { close(descriptor) }
 
     /// In the order of their numbers.
-    package func all() throws(LoadError) -> [Agreement] {
+    package func all() throws(Failure) -> [Agreement] {
         try readChanges()
         return agreements.values.filter { $0.status != .void }.sorted { $0.number < $1.number }
     }
 
     /// `nil` = no bank keeps an agreement with this number.
-    package func find(_ number: UInt64) throws(LoadError) -> Agreement? {
+    package func find(_ number: UInt64) throws(Failure) -> Agreement? {
         try readChanges()
         guard let agreement = agreements[number], agreement.status != .void else { return nil }
         return agreement
@@ -44,7 +45,7 @@ package final class AgreementBook {
     /// - Returns: the agreement as the bank keeps it. It has another number if its own one was taken: after a loss of
     ///   payments, new requests get the positions of the lost ones in the log.
     @discardableResult
-    package func add(_ agreement: Agreement) throws(LoadError) -> Agreement {
+    package func add(_ agreement: Agreement) throws(Failure) -> Agreement {
         try readChanges()
         var agreement = agreement
         while let known = agreements[agreement.number] {
@@ -58,12 +59,12 @@ package final class AgreementBook {
     /// The cluster has decided the signing of an agreement.
     ///
     /// - Parameter isSigned: whether the signing was accepted.
-    package func end(_ number: UInt64, isSigned: Bool) throws(LoadError) {
+    package func end(_ number: UInt64, isSigned: Bool) throws(Failure) {
         guard let agreement = try find(number), agreement.status == .signing || !isSigned else { return }
         try change(agreement, to: isSigned ? .active : .void)
     }
 
-    package func change(_ agreement: Agreement, to status: Agreement.Status) throws(LoadError) {
+    package func change(_ agreement: Agreement, to status: Agreement.Status) throws(Failure) {
         var changed = agreement
         changed.status = status
         try write(changed)
@@ -71,19 +72,19 @@ package final class AgreementBook {
 
     // MARK: - The file
 
-    private func write(_ agreement: Agreement) throws(LoadError) {
+    private func write(_ agreement: Agreement) throws(Failure) {
         let end = unfinished.isEmpty ? "" : "\(Self.cutOff)\n"
         let line = Array((end + agreement.line).utf8)
         let count = Glibc.write(descriptor, line, line.count)
-        guard count == line.count else { throw .file(path: path, code: count < 0 ? errno : ENOSPC) }
+        guard count == line.count else { throw .file(path: path, action: "write", code: count < 0 ? errno : ENOSPC) }
     }
 
     /// Reads what this program and others have written since the last time.
-    private func readChanges() throws(LoadError) {
+    private func readChanges() throws(Failure) {
         var buffer = [UInt8](repeating: 0, count: 4_096)
         while true {
             let count = pread(descriptor, &buffer, buffer.count, offset)
-            guard count >= 0 else { throw .file(path: path, code: errno) }
+            guard count >= 0 else { throw .file(path: path, action: "write", code: errno) }
             if count == 0 { return }
             offset += count
             unfinished += buffer[..<count]
@@ -93,7 +94,7 @@ package final class AgreementBook {
                 let text = String(decoding: line, as: UTF8.self)
                 if text.hasSuffix(Self.cutOff) { continue }
                 guard let agreement = Agreement(line: text) else {
-                    throw .invalid("\(path) has a damaged line, which you can remove: \(text)")
+                    throw Failure(.invalidFile, "\(path) has a damaged line, which you can remove: \(text)")
                 }
                 agreements[agreement.number] = agreement
             }

@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanWire
 import SuanpanWorkload
 
@@ -34,7 +35,7 @@ struct BankDesk {
     // MARK: - Requests
 
     /// - Parameter milliseconds: the time from the start of the banks.
-    mutating func receive(_ lines: [FeedLine], identity: Int, at milliseconds: UInt64) throws(LoadError) {
+    mutating func receive(_ lines: [FeedLine], identity: Int, at milliseconds: UInt64) throws(Failure) {
         let seconds = Double(milliseconds) / 1_000
         for position in lines.indices {
             switch lines[position].decision.outcomeCode {
@@ -49,7 +50,7 @@ struct BankDesk {
     @inline(__always)
     private mutating func response(
         _ line: FeedLine, lane: Int, at milliseconds: UInt64, _ seconds: Double
-    ) throws(LoadError) {
+    ) throws(Failure) {
         let request = line.payment
         var responses = behaviour.responses(to: request, at: seconds)
         var approved = request.accepting
@@ -64,14 +65,14 @@ struct BankDesk {
     }
 
     /// The approval to a signing. The bank stores the agreement before it approves.
-    private func sign(_ line: FeedLine, _ responses: BankResponses) throws(LoadError) -> Instruction {
+    private func sign(_ line: FeedLine, _ responses: BankResponses) throws(Failure) -> Instruction {
         var agreement = Agreement(signing: line.payment, at: line.decision)
         if let first = responses.first, first.reason == nil { agreement = try agreements.add(agreement) }
         return line.payment.accepting(agreement: agreement.number)
     }
 
     /// Why the agreement of a debit does not allow it; `nil` = it does.
-    private func refusal(of debit: Instruction) throws(LoadError) -> Outcome? {
+    private func refusal(of debit: Instruction) throws(Failure) -> Outcome? {
         guard let agreement = try agreements.find(debit.agreement) else { return .agreementMissing }
         return agreement.refusal(of: debit)
     }
@@ -103,7 +104,7 @@ struct BankDesk {
     mutating func sent(_ batch: Int, taken: Int) { outbox.end(outbox.responses(of: batch).count - taken, of: batch) }
 
     /// - Parameter mayRepeat: whether a response without a result is sent again.
-    mutating func ended(_ completions: [Completion], mayRepeat: Bool) throws(LoadError) {
+    mutating func ended(_ completions: [Completion], mayRepeat: Bool) throws(Failure) {
         for completion in completions {
             let (batch, position) = (Int(completion.token), Int(completion.position))
             let lane = outbox.lane(of: batch)

@@ -2,6 +2,7 @@ import NIOCore
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanWire
 import SuanpanWorkload
 
@@ -67,7 +68,7 @@ final class BankEngine: ClientDriverOwner {
     // MARK: - Requests and results
 
     func driver(_ driver: ClientDriver, ended output: ClientOutput) {
-        do throws(LoadError) {
+        do throws(Failure) {
             if !output.completions.isEmpty { try desk.ended(output.completions, mayRepeat: phase != .draining) }
             if !output.calls.isEmpty { try signings.receive(output.calls) }
             guard !output.feeds.isEmpty else { return }
@@ -86,7 +87,7 @@ final class BankEngine: ClientDriverOwner {
 
     private func receive(
         _ part: FeedPart, identity: Int, except others: Set<ParticipantID>, _ now: UInt64
-    ) throws(LoadError) {
+    ) throws(Failure) {
         guard phase == .subscribing || phase == .responding else { return }
         let lines = others.isEmpty ? part.lines : part.lines.filter { !others.contains($0.payment.authoriser ?? .none) }
         try desk.receive(lines, identity: identity, at: now)

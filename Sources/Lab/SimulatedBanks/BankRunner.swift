@@ -2,6 +2,7 @@ import NIOCore
 import NIOPosix
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanWorkload
 
 package struct BankConfiguration: Sendable {
@@ -39,7 +40,7 @@ package enum BankRunner {
     ///
     /// - Throws: `ClientError.refused` if the cluster refuses a subscription.
     package static func run(_ configuration: BankConfiguration) async throws -> BankResult {
-        guard !configuration.identities.isEmpty else { throw LoadError.invalid("there is no bank to simulate") }
+        guard !configuration.identities.isEmpty else { throw Failure(.experiment, "there is no bank to simulate") }
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         defer { group.shutdownGracefully { _ in } }
         let loop = group.next()

@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanWire
 import SuanpanWorkload
 
@@ -11,7 +12,7 @@ struct OpenSignings {
     /// Each of them with the position of a certificate that may query it.
     private var open: [(agreement: Agreement, identity: Int)] = []
 
-    init(in book: AgreementBook, of identities: [ClientIdentity]) throws(LoadError) {
+    init(in book: AgreementBook, of identities: [ClientIdentity]) throws(Failure) {
         self.book = book
         for agreement in try book.all() where agreement.status == .signing {
             let bank = agreement.signing.debtor
@@ -29,7 +30,7 @@ struct OpenSignings {
     }
 
     /// Receives the replies to `query`. Without a reply, the next query may get one.
-    mutating func receive(_ calls: [CallCompletion]) throws(LoadError) {
+    mutating func receive(_ calls: [CallCompletion]) throws(Failure) {
         for call in calls {
             guard let decision = call.result.reply(as: QueryReply.self)?.decisions[0],
                 decision.status != .decided || decision.outcome != .reserved

@@ -1,5 +1,8 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanFiles
+import SuanpanWorkspace
 
 /// A program that a supervisor runs in a process of its own. Every child is a `suanpan` command.
 package struct Child: Codable, Hashable, Sendable {
@@ -89,8 +92,7 @@ package enum Ending: Codable, Hashable, Sendable, CustomStringConvertible {
 package struct ChildStatus: Codable, Hashable, Sendable {
     package let child: Child
     package let pid: Int32
-    /// The monotonic clock at its start, in nanoseconds.
-    let started: UInt64
+    let started: MonotonicTime
     /// The size of its log at its start, in bytes.
     let logOffset: Int
     package internal(set) var isPaused = false
@@ -103,7 +105,6 @@ package struct ChildStatus: Codable, Hashable, Sendable {
     package var name: String { child.name }
     package var node: NodeID? { child.node }
     package var isRunning: Bool { ending == nil }
-    var isAwake: Bool { isRunning && !isPaused }
     /// Whether it has ended by itself. Only a node must never do that, not even successfully.
     var hasFailed: Bool { !isRunning && !wasStopped && (node != nil || ending != .exited(0)) }
 
@@ -111,12 +112,12 @@ package struct ChildStatus: Codable, Hashable, Sendable {
     /// says why.
     ///
     /// - Parameter moment: as in `while starting`.
-    func failure(_ moment: String, in workspace: Workspace) -> LaunchError {
+    func failure(_ moment: String, in workspace: Workspace) -> Failure {
         if let node, let entry = (try? workspace.state())?.node(node) {
             if let error = workspace.refusal(of: entry) { return error }
             if let refusal = workspace.certificates.refusal(of: node) {
                 return .configuration(
-                    "node \(node) cannot start, because \(refusal.why): '\(refusal.advice)\(workspace.flag)' issues a "
+                    "node \(node) cannot start, because \(refusal.why): '\(refusal.advice)' issues a "
                         + "new one. Then start the node again")
             }
         }
@@ -125,7 +126,7 @@ package struct ChildStatus: Codable, Hashable, Sendable {
         let text =
             "\(child.title) \(ending?.description ?? "ended") \(moment); the end of \(log):\n"
             + (lines.isEmpty ? ["(empty)"] : lines).map { "    \($0)" }.joined(separator: "\n")
-        return ending == .exited(LaunchError.configuration("").exitCode) ? .configuration(text) : .failed(text)
+        return ending == .exited(ExitStatus.configuration) ? .configuration(text) : Failure(.processFailed, text)
     }
 }
 
@@ -141,7 +142,7 @@ package struct Supervision: Codable, Sendable {
     /// The CPU limit of each node in cores; `nil` = none.
     var cpus: Double?
     /// Whether the nodes run on other machines. Then none of them is a child.
-    package internal(set) var isElsewhere = false
+    var isElsewhere = false
     var phase = Phase.new
     /// How many changes are under way, or wait for their turn.
     var changes = 0
@@ -165,4 +166,13 @@ package struct Supervision: Codable, Sendable {
 
     /// The oldest fault that keeps this child from running.
     func fault(stopping name: String) -> ActiveFault? { faults.first { $0.stops(name) } }
+}
+
+extension Child {
+    /// It is ready when it has signed on.
+    package static let cardLink = Child(name: "card-link", arguments: ["gateway", "card-link"], reportsReady: true)
+    package static let issuer = Child(name: "issuer", arguments: ["simulate", "issuer"], reportsReady: true)
+
+    /// Whether the supervisor starts it again if it dies.
+    var isRevived: Bool { gateway != nil || self == .cardLink || self == .issuer }
 }

@@ -1,5 +1,7 @@
 import Foundation
 import ServiceLifecycle
+import SuanpanCommandSupport
+import SuanpanWorkspace
 import Subprocess
 import Synchronization
 import SystemPackage
@@ -22,7 +24,7 @@ package enum Daemon {
     package static func start() async throws -> Never {
         var ends: [Int32] = [-1, -1]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
-            throw LaunchError.file(path: "the daemon", action: "make a socket for", code: errno)
+            throw Failure.file(path: "the daemon", action: "make a socket for", code: errno)
         }
         let (ours, theirs) = (ends[0], ends[1])
         var options = PlatformOptions()
@@ -41,7 +43,7 @@ package enum Daemon {
         }
         switch result.terminationStatus {
         case .exited(let code): _exit(code)
-        case .signaled(let signal): throw LaunchError.failed("the supervisor \(Ending.signalled(signal))")
+        case .signaled(let signal): throw Failure(.processFailed, "the supervisor \(Ending.signalled(signal))")
         }
     }
 

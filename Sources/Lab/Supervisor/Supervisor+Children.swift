@@ -2,7 +2,10 @@ import CSuanpanPlatform
 import Glibc
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanText
+import SuanpanWorkspace
 import Subprocess
 import Synchronization
 import SystemPackage
@@ -15,7 +18,7 @@ extension Supervisor {
         try requireRunning()
         if let node = children.compactMap(\.node).first { try requireNodesHere(node) }
         // After `cluster recover`, the data of such a node contradicts that of its shards.
-        for node in try workspace.state().nodes where children.contains(.node(node.nodeID)) {
+        for node in try workspace.state().nodes where children.contains(.node(node.id)) {
             if workspace.isGivenUp(node), let error = workspace.refusal(of: node) { throw error }
         }
         var starts: [AsyncThrowingStream<Never, any Error>] = []
@@ -41,7 +44,7 @@ extension Supervisor {
             try FileStore.makeDirectory(workspace.logDirectory, mode: 0o700)
             let path = child.log(in: workspace)
             let log = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
-            guard log >= 0 else { throw LaunchError.file(path: path, action: "open", code: errno) }
+            guard log >= 0 else { throw Failure.file(path: path, action: "open", code: errno) }
             let logOffset = lseek(log, 0, SEEK_END)
             var options = PlatformOptions()
             // Ctrl-C must reach only the supervisor.
@@ -54,7 +57,7 @@ extension Supervisor {
             ) { process in
                 let pid = process.processIdentifier.value
                 try await begin(
-                    ChildStatus(child: child, pid: pid, started: Clocks.monotonic().rawValue, logOffset: logOffset))
+                    ChildStatus(child: child, pid: pid, started: Clocks.monotonic(), logOffset: logOffset))
                 for try await line in process.standardOutput.strings() {
                     await note(try? JSON.decode(ChildReport.self, from: line.utf8), of: child)
                     start.finish()
@@ -68,7 +71,8 @@ extension Supervisor {
             start.finish()
         } catch {
             await end(child, .signalled(SIGKILL))
-            start.finish(throwing: error as? LaunchError ?? .failed("\(child.title) cannot be started: \(error)"))
+            start.finish(
+                throwing: error as? Failure ?? Failure(.processFailed, "\(child.title) cannot be started: \(error)"))
         }
     }
 
@@ -89,7 +93,7 @@ extension Supervisor {
         // The end of a helper that was told to stop is no news.
         if now.phase == .running, child.node != nil || !status.wasStopped { progress("\(child.title) \(ending)") }
         // A wrong file or a port in use needs an operator.
-        if child.isRevived, ending != .exited(LaunchError.configuration("").exitCode) {
+        if child.isRevived, ending != .exited(ExitStatus.configuration) {
             Task { try? await revive(status) }
         }
     }
@@ -177,14 +181,14 @@ extension Supervisor {
             return supervisor.now[child.name]!
         }
         guard child.reportsReady else { return started }
-        let ready = try await poll(every: .milliseconds(10), for: Self.startTimeout) { () -> ChildStatus? in
+        let ready = try await poll(every: .milliseconds(10), for: .startTimeout) { () -> ChildStatus? in
             let status = now[child.name]!
             guard status.isRunning else { throw status.failure("while starting", in: workspace) }
             return status.report == nil ? nil : status
         }
         guard let ready else {
-            throw LaunchError.timeout(
-                waitingFor: child.title, Self.startTimeout, state: "see \(child.log(in: workspace))")
+            throw Failure.timeout(
+                waitingFor: child.title, .startTimeout, state: "see \(child.log(in: workspace))")
         }
         return ready
     }

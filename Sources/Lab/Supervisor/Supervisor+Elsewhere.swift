@@ -1,5 +1,9 @@
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanFaults
+import SuanpanWorkspace
 
 /// A supervisor for a cluster whose nodes run elsewhere. It starts no node. It keeps faults and simulated banks for as
 /// long as the command that needs them runs.
@@ -9,7 +13,7 @@ extension Supervisor {
         _ workspace: Workspace, progress: @escaping @Sendable (String) -> Void = { _ in },
         body: @escaping @Sendable (SupervisorClient) async throws -> Value
     ) async throws -> Value {
-        guard try workspace.isElsewhere(), try workspace.supervision() == nil else {
+        guard workspace.admin.processes == nil, try workspace.supervision() == nil else {
             return try await body(SupervisorClient(workspace, progress: progress))
         }
         return try await run(workspace, isElsewhere: true, progress: progress, body: body)
@@ -24,7 +28,7 @@ extension Supervisor {
         for node in ids {
             guard case .failure(let error) = replies[node] else { continue }
             if case .lost = error { continue }
-            throw LaunchError.failed("node \(node) has not confirmed its crash: \(error)")
+            throw Failure(.nodeRefused, "node \(node) has not confirmed its crash: \(error)")
         }
     }
 }

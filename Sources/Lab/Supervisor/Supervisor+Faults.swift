@@ -1,8 +1,9 @@
-import CSuanpanPlatform
 import Glibc
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanFaults
 import SuanpanWire
+import SuanpanWorkspace
 
 /// Injects faults, and heals them. The supervisor knows no kinds of faults: it does what an `ActiveFault` says.
 extension Supervisor {
@@ -19,7 +20,7 @@ extension Supervisor {
             guard let banks = now[Child.banks().name], banks.isRunning else { return true }
             return now.stoppedBanks.intersection(new.banks).isSubset(of: banks.report?.stoppedBanks ?? [])
         }
-        if !new.banks.isEmpty { new.applied = suanpan_wall_microseconds() }
+        if !new.banks.isEmpty { new.applied = Clocks.wall() }
         return new
     }
 
@@ -34,14 +35,14 @@ extension Supervisor {
         let number = newestFault
         (new.number, new.keeper) = (number, keeper)
         // Nodes elsewhere have had other supervisors. Their revisions must go on growing.
-        for node in status.nodes where nodeFaults[NodeID(node.id)] == nil {
-            nodeFaults[NodeID(node.id), default: NodeFaults()].revision = node.faults?.revision ?? 0
+        for node in status.nodes where nodeFaults[node.id] == nil {
+            nodeFaults[node.id, default: NodeFaults()].revision = node.faults?.revision ?? 0
         }
         do {
             let changed = try setNodeFaults(now.faults + [new])
             // Not earlier: writing takes a moment on a busy disk.
-            new.since = suanpan_wall_microseconds()
-            new.until = duration.map { new.since + UInt64($0 / .microseconds(1)) }
+            new.since = Clocks.wall()
+            new.until = duration.map { WallTime(new.since.rawValue + UInt64($0 / .microseconds(1))) }
             now.faults.append(new)
             try await act(new)
             if let refusal = await sendFaults(to: changed) { throw refusal }
@@ -49,7 +50,7 @@ extension Supervisor {
             _ = try? await heal { $0.number == number }
             throw error
         }
-        new.applied = suanpan_wall_microseconds()
+        new.applied = Clocks.wall()
         if let duration, faultTasks[number] == nil {
             faultTasks[number] = Task {
                 guard (try? await Task.sleep(for: duration)) != nil else { return }
@@ -60,7 +61,7 @@ extension Supervisor {
     }
 
     private func act(_ fault: ActiveFault) async throws {
-        let nodes = fault.nodes.map { NodeID($0) }
+        let nodes = fault.nodes
         switch fault.action {
         case .kill where now.isElsewhere && !nodes.isEmpty: try await crash(nodes)
         case .kill: await kill(fault.holds)
@@ -97,7 +98,7 @@ extension Supervisor {
         signal(Array(free), SIGCONT)
         await sendFaults(to: changed)
         let nodes = try workspace.state().nodes.filter { !workspace.isGivenUp($0) }
-            .map { Child.node($0.nodeID) }.filter { free.contains($0.name) }
+            .map { Child.node($0.id) }.filter { free.contains($0.name) }
         let others = now.children.filter { $0.node == nil && free.contains($0.name) }.map(\.child)
         if now.phase == .running { try await launch(now.isElsewhere ? others : nodes + others) }
         return ended

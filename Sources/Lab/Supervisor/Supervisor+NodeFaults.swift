@@ -1,17 +1,22 @@
 import Glibc
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanClient
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 /// Network, disk and clock faults, which nodes inject into themselves. Their `node.yaml` must allow it.
 extension Supervisor {
     /// Computes what each node has to inject because of these faults. A node that starts here reads it from its file.
     /// Returns the nodes for which it has changed.
-    func setNodeFaults(_ active: [ActiveFault]) throws(LaunchError) -> [NodeID] {
+    func setNodeFaults(_ active: [ActiveFault]) throws(Failure) -> [NodeID] {
         var changed: [NodeID] = []
-        for node in Set(nodeFaults.keys).union(active.flatMap(\.parts).map { NodeID($0.node) }).sorted() {
+        for node in Set(nodeFaults.keys).union(active.flatMap(\.parts).map(\.node)).sorted() {
             let old = nodeFaults[node] ?? NodeFaults()
-            var new = active.faults(of: node.rawValue)
+            var new = active.faults(of: node)
             new.revision = old.revision
             guard new != old else { continue }
             new.revision += 1
@@ -30,7 +35,7 @@ extension Supervisor {
     ///
     /// - Returns: why a node has refused them; `nil` = none has.
     @discardableResult
-    func sendFaults(to ids: [NodeID]) async -> LaunchError? {
+    func sendFaults(to ids: [NodeID]) async -> Failure? {
         if renewal == nil, !ids.isEmpty, now.phase == .running { renewal = Task { await renewLeases() } }
         let awake = ids.filter { now[$0].map { $0.isRunning && !Self.isPaused($0.pid) } ?? now.isElsewhere }
         guard !awake.isEmpty, let nodes = try? Nodes(of: workspace) else { return nil }
@@ -38,13 +43,14 @@ extension Supervisor {
         let replies = await Nodes.each(awake) { node throws(NodeError) in
             try await nodes.send(.fault, JSON.text(FaultLease(sent[node] ?? NodeFaults(), owner: owner)), to: node)
         }
-        var failure: LaunchError?
+        var failure: Failure?
         for (node, reply) in replies {
             switch reply {
             case .success: if nodeFaults[node] == sent[node] { unconfirmed.remove(node) }
             case .failure(.refused(let refusal)) where refusal.code != .unavailable:
-                failure = .failed("node \(node) refuses the fault: \(refusal.message)")
-            case .failure(.certificate(let why)): failure = .failed("node \(node) cannot get the fault: \(why)")
+                failure = Failure(.nodeRefused, "node \(node) refuses the fault: \(refusal.message)")
+            case .failure(.certificate(let why)):
+                failure = Failure(.nodeRefused, "node \(node) cannot get the fault: \(why)")
             case .failure: break
             }
         }
@@ -55,14 +61,14 @@ extension Supervisor {
     private func renewLeases() async {
         for round in 1... {
             guard (try? await Task.sleep(for: .milliseconds(100))) != nil else { return }
-            let leased = round % 5 == 0 ? now.faults.flatMap(\.parts).map { NodeID($0.node) } : []
+            let leased = round % 5 == 0 ? now.faults.flatMap(\.parts).map(\.node) : []
             await sendFaults(to: Array(unconfirmed.union(leased)))
         }
     }
 
     /// Throws an error if a fault cannot begin, or if payments would be lost by it.
-    func check(_ fault: ActiveFault, _ status: ClusterStatus, acceptsLoss: Bool = false) throws(LaunchError) {
-        let nodes = fault.nodes.map { NodeID($0) }
+    func check(_ fault: ActiveFault, _ status: ClusterStatus, acceptsLoss: Bool = false) throws(Failure) {
+        let nodes = fault.nodes
         func runs(_ name: String) -> Bool { now[name]?.isRunning == true || now.fault(stopping: name) != nil }
         if now.isElsewhere, fault.kind.needsNodesHere {
             throw .configuration(
@@ -71,25 +77,25 @@ extension Supervisor {
         }
         if !fault.holds.isEmpty, !fault.holds.contains(where: runs), !now.isElsewhere || nodes.isEmpty {
             let target = fault.kind == .gateway ? "gateways" : nodes.isEmpty ? "banks" : nodes.target
-            throw .failed(
-                "no \(fault.text), because nothing runs there: 'suanpan cluster restart \(target)\(workspace.flag)' "
-                    + "changes this")
+            throw Failure(
+                .noSuchTarget,
+                "no \(fault.text), because nothing runs there: 'suanpan cluster restart \(target)' changes this")
         }
         if !fault.banks.isEmpty, !runs(Child.banks().name) {
-            throw .failed("no \(fault.text), because this cluster runs no simulated banks")
+            throw Failure(.noSuchTarget, "no \(fault.text), because this cluster runs no simulated banks")
         }
         let state = try workspace.state()
         if fault.action == .wipe, !acceptsLoss {
             let lost = Set(fault.nodes + state.nodes.filter { workspace.diskProblem(of: $0) != nil }.map(\.id))
             let shards = status.groups.filter { group in
                 // A replica that is being refilled has no more than an empty one.
-                let isRefilled = { (node: UInt32) in
+                let isRefilled = { (node: NodeID) in
                     status.nodes.contains {
                         $0.id == node && $0.notVoting.contains { $0.shard == group.id && !$0.reason.stores }
                     }
                 }
                 return group.replicas.count { lost.contains($0) || isRefilled($0) } * 2 >= group.replicas.count
-            }.map { ShardID($0.id) }
+            }.map(\.id)
             guard shards.isEmpty else {
                 throw .usage(
                     "payments would be lost: most disks of \(shards.named) would be empty. Wipe fewer "
@@ -102,13 +108,14 @@ extension Supervisor {
             (fault.parts.contains { $0.node == node.id }
                 || now.isElsewhere && fault.action == .kill && fault.nodes.contains(node.id))
                 && (!state.allowFaults && !now.isElsewhere || node.accepted != nil && node.faults == nil)
-        }.map { NodeID($0.id) }
+        }.map(\.id)
         guard !closed.isEmpty else { return }
         if now.isElsewhere { throw .faultsDisabled(on: closed) }
         let target = closed.count == state.nodes.count ? "all" : closed.target
-        throw .configuration(
+        throw Failure(
+            .faultsDisabled,
             "fault injection is disabled on \(closed.named): 'suanpan cluster restart \(target) "
-                + "--allow-faults\(workspace.flag)' enables it with a rolling restart")
+                + "--allow-faults' enables it with a rolling restart")
     }
 }
 
@@ -117,9 +124,9 @@ extension Workspace {
     package func nodeFaultFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/faults.json" }
 
     /// Allows such faults on all nodes from their next start on.
-    package func allowFaults() throws(LaunchError) {
-        try update { state throws(LaunchError) in
-            for path in state.nodes.map({ nodeFile($0.nodeID) }) {
+    package func allowFaults() throws(Failure) {
+        try update { state throws(Failure) in
+            for path in state.nodes.map({ nodeFile($0.id) }) {
                 let lines = String(decoding: try FileStore.bytes(path), as: UTF8.self)
                     .split(separator: "\n", omittingEmptySubsequences: false)
                 var changed = lines.map { $0.hasPrefix("allowFaults:") ? "allowFaults: true" : $0 }
@@ -131,15 +138,16 @@ extension Workspace {
     }
 
     /// Call this only while no node runs.
-    func removeNodeFaults() throws(LaunchError) {
-        for node in try state().nodes { try FileStore.removeAll(nodeFaultFile(node.nodeID)) }
+    func removeNodeFaults() throws(Failure) {
+        for node in try state().nodes { try FileStore.removeAll(nodeFaultFile(node.id)) }
     }
 }
 
-extension LaunchError {
+extension Failure {
     /// For nodes on other machines.
-    package static func faultsDisabled(on nodes: [NodeID]) -> LaunchError {
-        .configuration(
+    package static func faultsDisabled(on nodes: [NodeID]) -> Failure {
+        Failure(
+            .faultsDisabled,
             "fault injection is disabled on \(nodes.named): set 'allowFaults: true' in each node.yaml, and restart the "
                 + "nodes one at a time")
     }

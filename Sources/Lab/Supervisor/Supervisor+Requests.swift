@@ -1,4 +1,5 @@
 import Foundation
+import SuanpanCommandSupport
 
 /// Serves the socket. Each connection has a thread that waits for it, and a task that does its request.
 extension Supervisor {
@@ -14,10 +15,8 @@ extension Supervisor {
             greeting.children[index].isPaused = Self.isPaused(child.pid)
         }
         connection.send(greeting)
-        guard let call = try? connection.receive(SupervisorCall.self) else { return }
-        let task = Task {
-            await Workspace.$usualRoot.withValue(call.usualRoot) { await reply(to: call.request, on: connection) }
-        }
+        guard let request = try? connection.receive(SupervisorRequest.self) else { return }
+        let task = Task { await reply(to: request, on: connection) }
         connection.awaitEnd()
         task.cancel()
     }
@@ -37,8 +36,8 @@ extension Supervisor {
             _ = try? await change { try await $0.heal { $0.number == fault.number } }
             connection.shutDown()
         } catch {
-            let known = error is CancellationError ? .interrupted : error as? LaunchError
-            connection.send(SupervisorReply<Bool>.failed(known ?? .failed("\(error)")))
+            let known = error is CancellationError ? .interrupted : error as? Failure
+            connection.send(SupervisorReply<Bool>.failed(known ?? Failure(.unexpected, "\(error)")))
         }
     }
 
@@ -62,8 +61,7 @@ extension Supervisor {
                 fault, for: duration, keeper: endsWithCaller ? caller : nil, acceptsLoss: acceptsLoss)
         case .heal(let numbers):
             if let wrong = numbers.first(where: { !now.faults.map(\.number).contains($0) }) {
-                throw LaunchError.usage(
-                    "there is no fault \(wrong): 'suanpan cluster faults\(workspace.flag)' lists them")
+                throw Failure.usage("there is no fault \(wrong): 'suanpan cluster faults' lists them")
             }
             return try await change { try await $0.heal { numbers.isEmpty || numbers.contains($0.number) } }
         case .end(let number): return try await change { try await $0.heal { $0.number == number } }

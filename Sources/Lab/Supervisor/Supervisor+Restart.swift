@@ -1,5 +1,9 @@
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanWire
+import SuanpanWorkspace
 
 /// A rolling restart: nodes restart one at a time, so that a shard is interrupted only for as long as an election
 /// takes. That also holds for several restarts at once.
@@ -28,11 +32,11 @@ extension Supervisor {
         let running = now.runningNodes
         var left = nodes.filter { !running.contains($0) } + nodes.filter(running.contains)
         var started: [NodeID] = []
-        var errors: [LaunchError] = []
+        var errors: [Failure] = []
         defer {
             if !left.isEmpty, now.phase == .running {
                 progress("not restarted: \(left.named)")
-                progress("to continue: suanpan cluster restart \(left.target)\(workspace.flag)")
+                progress("to continue: suanpan cluster restart \(left.target)")
             }
         }
         while let node = left.first {
@@ -48,12 +52,12 @@ extension Supervisor {
                     started.append(node)
                     progress("node \(node): started")
                 }
-            } catch let error as LaunchError {
+            } catch let error as Failure {
                 try requireRunning()
                 errors.append(error)
             }
         }
-        guard errors.isEmpty else { throw LaunchError.several(errors) }
+        guard errors.isEmpty else { throw Failure.several(errors) }
         return started.sorted()
     }
 
@@ -67,7 +71,7 @@ extension Supervisor {
             var isFree = false
             defer { if !isFree { now.restarting = nil } }
             let status = try await workspace.survey()
-            let behind = status.nodes.filter { $0.state == .starting || status.isBehind($0) }.map { NodeID($0.id) }
+            let behind = status.nodes.filter { $0.state == .starting || status.isBehind($0) }.map(\.id)
                 .filter { $0 != node }
             if behind != awaited, !behind.isEmpty {
                 progress("node \(node): stops when the others have caught up: \(behind.named)")
@@ -78,16 +82,16 @@ extension Supervisor {
             return isFree
         }
         guard isFree else {
-            throw LaunchError.timeout(
+            throw Failure.timeout(
                 waitingFor: "the return of \(awaited.named)", Self.catchUpTimeout,
-                state: "'suanpan cluster status\(workspace.flag)' says why; node \(node) was not stopped")
+                state: "'suanpan cluster status' says why; node \(node) was not stopped")
         }
     }
 
     /// Stops the node if it runs, starts it, and waits until it responds. Returns `false` if a fault stops the node.
     private func replace(_ node: NodeID, runs: Bool, _ progress: @Sendable (String) -> Void) async throws -> Bool {
         let child = Child.node(node)
-        guard let entry = try workspace.state().node(node) else { throw LaunchError.usage("there is no node \(node)") }
+        guard let entry = try workspace.state().node(node) else { throw Failure.usage("there is no node \(node)") }
         if runs, now.fault(stopping: child.name) == nil {
             progress("node \(node): stopping")
             if await !terminate([node]).isEmpty { progress("node \(node): killed, because it did not stop in time") }
@@ -101,7 +105,7 @@ extension Supervisor {
             progress("node \(node): left alone, because of the \(fault.text)")
             return false
         }
-        let responds = try await waitUntil(for: Self.startTimeout) {
+        let responds = try await waitUntil(for: .startTimeout) {
             try requireRunning()
             if now.fault(stopping: child.name) != nil { return true }
             if let status = now[node], !status.isRunning { throw status.failure("while starting", in: workspace) }
@@ -112,8 +116,8 @@ extension Supervisor {
             return seen.accepted != nil || seen.why != nil && !workspace.hasData(node)
         }
         guard responds else {
-            throw LaunchError.timeout(
-                waitingFor: "a response from node \(node)", Self.startTimeout, state: "see \(workspace.logFile(node))")
+            throw Failure.timeout(
+                waitingFor: "a response from node \(node)", .startTimeout, state: "see \(workspace.logFile(node))")
         }
         return true
     }
@@ -144,5 +148,56 @@ extension Supervisor {
             try await supervisor.launch([.node(node)])
         }
         _ = try await replace(node, runs: false, progress)
+    }
+}
+
+extension Workspace {
+    /// Waits until all Raft groups of a node whose process has ended have a quorum without it.
+    ///
+    /// A leader without a quorum steps down within `Limits.electionTimeoutMaximum`. So a leader that leads for longer
+    /// has a quorum, and the ended node is not part of it.
+    func awaitQuorum(without node: NodeID, progress: (String) -> Void) async throws {
+        progress("checking that every shard has a quorum without node \(node); this takes up to 10 s")
+        var since: [ShardID: (term: UInt64, at: MonotonicTime)] = [:]
+        var waiting: [ShardID] = []
+        let hasQuorum = try await waitUntil(for: .seconds(10)) {
+            let groups = try await survey().groups
+            let led = groups.filter { $0.leader != nil && $0.leader != node }
+            let now = Clocks.monotonic()
+            since = since.filter { id, first in led.contains { $0.id == id && $0.term == first.term } }
+            since.merge(led.map { ($0.id, ($0.term, now)) }) { first, _ in first }
+            waiting = groups.filter { group in
+                group.replicas.contains(node)
+                    && now <= (since[group.id]?.at ?? now) + Limits.electionTimeoutMaximum * 2
+            }.map(\.id)
+            return waiting.isEmpty
+        }
+        if hasQuorum { return }
+        throw Failure(
+            .wouldLoseData,
+            "no quorum for \(waiting.named) without node \(node). Nothing was removed. Bring the other nodes back "
+                + "first: see 'suanpan cluster status'. If their data is lost for good, see 'suanpan cluster "
+                + "recover'")
+    }
+}
+
+extension ClusterStatus {
+    /// Throws an error if only these nodes have runs or old entries that others still need, or one side of a fork.
+    func requireRuns(without nodes: [NodeID]) throws(Failure) {
+        let isContradicting = self.nodes.contains { node in
+            nodes.contains(node.id)
+                && node.notVoting.contains { $0.reason.why.hasPrefix(NodeStatus.NotVoting.contradiction) }
+        }
+        if isContradicting || blockers?.contains(where: { $0.reason.kind == .forked }) == true {
+            throw Failure(
+                .wouldLoseData,
+                "replicas differ, and this disk may have the only copy of payments: move its data away instead")
+        }
+        let needed = shards(wholeOnlyOn: nodes)
+        guard needed.isEmpty else {
+            throw Failure(
+                .wouldLoseData,
+                "old payments would be lost: the other replicas of \(needed.named) still fetch them. Wait")
+        }
     }
 }

@@ -1,7 +1,9 @@
 import FoundationEssentials
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanWire
+import SuanpanWorkspace
 import Synchronization
 
 /// Owns the processes and the faults of one local cluster (docs/internals/decisions/0023-supervisor.md).
@@ -12,8 +14,6 @@ import Synchronization
 /// It holds the lock of the workspace for its life. It keeps processes and faults only in memory, and the kernel kills
 /// its children when it ends. So a supervisor that is killed leaves nothing to repair.
 package actor Supervisor {
-    /// How long a child may take until it is ready.
-    static let startTimeout = Duration.seconds(30)
 
     let workspace: Workspace
     let progress: @Sendable (String) -> Void
@@ -71,7 +71,7 @@ package actor Supervisor {
     ///   - new: the cluster to create first; `nil` = it exists.
     ///   - cpus: the CPU limit of each node in cores.
     ///   - isElsewhere: whether the nodes run on other machines. See `visit`.
-    /// - Throws: `LaunchError.takenOver` if another command has stopped the cluster, which cancels `body`.
+    /// - Throws: `Failure.takenOver` if another command has stopped the cluster, which cancels `body`.
     package static func run<Value: Sendable>(
         _ workspace: Workspace, creating new: NewCluster? = nil, cpus: Double? = nil, program: Program = .own,
         isElsewhere: Bool = false,
@@ -82,7 +82,7 @@ package actor Supervisor {
         defer { lock.release() }
         // The supervisor before this one may still be closing its socket.
         guard let listener = try await poll(for: .seconds(2), { SupervisorSocket.listen(in: workspace) }) else {
-            throw LaunchError.failed("another process has the socket of \(workspace.root): 'ss -xlp' shows it")
+            throw Failure(.alreadyRunning, "another process has the socket of \(workspace.root): 'ss -xlp' shows it")
         }
         defer { listener.shutDown() }
         let supervisor = Supervisor(workspace, program, progress)
@@ -99,13 +99,13 @@ package actor Supervisor {
     private func beginElsewhere() { (now.isElsewhere, now.phase) = (true, .running) }
 
     /// A node that starts here would be a second one with its id.
-    func requireNodesHere(_ node: NodeID? = nil) throws(LaunchError) {
+    func requireNodesHere(_ node: NodeID? = nil) throws(Failure) {
         let isConnected = try workspace.state().seeds != nil
-        if now.isElsewhere || isConnected { try workspace.requireNodesHere(node: node?.rawValue) }
+        if now.isElsewhere || isConnected { try workspace.requireNodesHere(node: node) }
     }
 
     private func limitCPU(_ cpus: Double) async throws {
-        cpuLimits = try await CPULimits(cpus: cpus, progress: progress, nodes: workspace.state().nodes.map(\.nodeID))
+        cpuLimits = try await CPULimits(cpus: cpus, progress: progress, nodes: workspace.state().nodes.map(\.id))
         now.cpus = cpus
     }
 
@@ -122,7 +122,7 @@ package actor Supervisor {
         await stopAll()
         await kill([Child.consoleName])
         await cpuLimits?.remove()
-        if wasDown { throw LaunchError.takenOver(workspace: workspace.root) }
+        if wasDown { throw Failure(.takenOver, "another command has stopped the cluster in \(workspace.root)") }
         return try result.get()
     }
 
@@ -141,7 +141,7 @@ package actor Supervisor {
         return try await task.value
     }
 
-    func requireRunning() throws(LaunchError) {
+    func requireRunning() throws(Failure) {
         guard now.phase == .running else { throw .notRunning(workspace: workspace.root) }
     }
 
@@ -149,18 +149,18 @@ package actor Supervisor {
 
     /// Starts all nodes that do not run, the banks and the gateways.
     func startAll(progress: @Sendable (String) -> Void) async throws {
-        guard !isDown, now.phase != .stopping else { throw LaunchError.notRunning(workspace: workspace.root) }
+        guard !isDown, now.phase != .stopping else { throw Failure.notRunning(workspace: workspace.root) }
         try requireNodesHere()
         // A supervisor that was killed has left the faults of its nodes in their files.
         if now.phase != .running { try workspace.removeNodeFaults() }
         try workspace.readTopology(isStopped: now.runningNodes.isEmpty)
         let state = try workspace.state()
-        let stopped = state.nodes.filter { !now.runningNodes.contains($0.nodeID) }
+        let stopped = state.nodes.filter { !now.runningNodes.contains($0.id) }
         // The nodes of a supervisor that was killed a moment ago may still be ending.
         try await waitUntil(for: .seconds(1)) { stopped.flatMap(\.listeners).allSatisfy { !$0.isTaken } }
         try workspace.checkPorts(of: stopped)
         try workspace.checkSpace(for: stopped)
-        guard !isDown, now.phase != .stopping else { throw LaunchError.notRunning(workspace: workspace.root) }
+        guard !isDown, now.phase != .stopping else { throw Failure.notRunning(workspace: workspace.root) }
         now.phase = .running
         var children = state.hasBanks ? [Child.banks()] : []
         children += try workspace.supervisedGateways().map(Child.gateway)
@@ -169,7 +169,7 @@ package actor Supervisor {
             if workspace.isGivenUp(node), let error = workspace.refusal(of: node) {
                 progress(error.description)
             } else {
-                children.append(.node(node.nodeID))
+                children.append(.node(node.id))
             }
         }
         try await launch(children.filter { now.fault(stopping: $0.name) == nil })

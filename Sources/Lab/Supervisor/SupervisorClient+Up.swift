@@ -1,5 +1,8 @@
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanWire
+import SuanpanWorkspace
 
 /// Starts a cluster, and waits for it.
 extension SupervisorClient {
@@ -9,9 +12,9 @@ extension SupervisorClient {
     package func up(caps: Population.Caps = .realistic, timeout: Duration = .seconds(30)) async throws -> Duration {
         let began = ContinuousClock.now
         try await startAll()
-        _ = try await workspace.found(timeout: timeout) {
+        _ = try await workspace.admin.found(timeout: timeout) {
             let failed = try failedNodes().map { $0.failure("while starting", in: workspace) }
-            if !failed.isEmpty { throw LaunchError.several(failed) }
+            if !failed.isEmpty { throw Failure.several(failed) }
         }
         try await awaitLeaders(timeout: timeout)
         let led = ContinuousClock.now
@@ -25,7 +28,7 @@ extension SupervisorClient {
     private func awaitGateways() async throws {
         let link = try workspace.cards() == nil ? [] : [Child.cardLink]
         for child in try workspace.supervisedGateways().map(Child.gateway) + link {
-            let status = try await poll(every: .milliseconds(10), for: Supervisor.startTimeout) {
+            let status = try await poll(every: .milliseconds(10), for: .startTimeout) {
                 try workspace.supervision()?[child.name].flatMap { $0.isRunning && $0.report == nil ? nil : $0 }
             }
             if status == nil { progress("\(child.title) is not ready: see \(child.log(in: workspace))") }
@@ -46,7 +49,7 @@ extension SupervisorClient {
     package func awaitHealth(timeout: Duration = .seconds(30)) async throws {
         let topology = try workspace.topology()
         if try await waitUntil(for: timeout, { try await workspace.survey(topology).isOperational }) { return }
-        throw LaunchError.timeout(
+        throw Failure.timeout(
             waitingFor: "a healthy cluster", timeout, state: "\n" + (try await status().health.text(in: workspace)))
     }
 
@@ -56,24 +59,24 @@ extension SupervisorClient {
         let state = try workspace.state()
         guard state.hasBanks else { return }
         let atGateway = GatewayParticipants(workspace).now.count { $0.rawValue <= state.participants }
-        let isReady = try await poll(for: Supervisor.startTimeout) { () -> Bool? in
+        let isReady = try await poll(for: .startTimeout) { () -> Bool? in
             guard let banks = try workspace.supervision()?[Child.banks().name], banks.isRunning else { return false }
             return banks.report?.participants ?? -1 >= state.participants - atGateway ? true : nil
         }
         guard isReady != true else { return }
         progress(
-            "the simulated banks are not ready: see 'suanpan cluster status\(workspace.flag)' and \(workspace.bankLog)")
+            "the simulated banks are not ready: see 'suanpan cluster status' and \(workspace.bankLog)")
     }
 
     private func importParticipants(caps: Population.Caps, timeout: Duration) async throws {
-        guard let version = try await workspace.importGenerated(caps: caps, progress: progress) else { return }
+        guard let version = try await workspace.admin.importGenerated(caps: caps, progress: progress) else { return }
         try await awaitStatus("directory version \(version) on every shard", timeout) { status in
-            status.groups(behind: version).map { "shard \($0.id) has version \($0.directoryVersion)" }
+            status.groups(behind: version).map { "\([$0.id].named) has version \($0.directoryVersion)" }
         }
     }
 
     private func failedNodes() throws -> [ChildStatus] {
-        guard let now = try workspace.supervision() else { throw LaunchError.notRunning(workspace: workspace.root) }
+        guard let now = try workspace.supervision() else { throw Failure.notRunning(workspace: workspace.root) }
         return now.children.filter { $0.node != nil && $0.hasFailed }.sorted { $0.node! < $1.node! }
     }
 
@@ -90,8 +93,8 @@ extension SupervisorClient {
             try await waitUntil(for: .seconds(2)) {
                 try await !workspace.survey(topology).nodes.contains { [.starting, .unresponsive].contains($0.state) }
             }
-            throw LaunchError.several(try failedNodes().map { $0.failure("while starting", in: workspace) })
+            throw Failure.several(try failedNodes().map { $0.failure("while starting", in: workspace) })
         }
-        if !lacks.isEmpty { throw LaunchError.timeout(waitingFor: what, timeout, state: lacks.joined(separator: "; ")) }
+        if !lacks.isEmpty { throw Failure.timeout(waitingFor: what, timeout, state: lacks.joined(separator: "; ")) }
     }
 }

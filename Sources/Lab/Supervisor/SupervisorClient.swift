@@ -1,10 +1,13 @@
 import Foundation
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanFaults
+import SuanpanWorkspace
 
 /// Sends requests to the supervisor of a workspace, whether it is in this process or in another one.
 ///
-/// A method throws `LaunchError.notRunning` if there is no supervisor. Cancellation ends waits, but never a change.
+/// A method throws `Failure.notRunning` if there is no supervisor. Cancellation ends waits, but never a change.
 package struct SupervisorClient: Sendable {
     package let workspace: Workspace
     /// Gets what the supervisor says about a request, for people.
@@ -54,10 +57,9 @@ package struct SupervisorClient: Sendable {
     /// Restarts a node on an empty disk, if its shards have a quorum without it. They refill it by themselves.
     package func wipe(_ node: NodeID) async throws { try await send(.wipe(node)) }
 
-    /// Stops a node that the map does not have, and forgets it.
-    func retire(_ node: NodeID) async throws { try await send(.retire(node)) }
+    package func retire(_ node: NodeID) async throws { try await send(.retire(node)) }
 
-    func reloadCertificates(on node: NodeID) async throws { try await send(.reloadCertificates(node)) }
+    package func reloadCertificates(on node: NodeID) async throws { try await send(.reloadCertificates(node)) }
 
     /// The newest process of each child, also of those that have ended.
     package func children() async throws -> [ChildStatus] { try workspace.supervision()?.children ?? [] }
@@ -66,7 +68,7 @@ package struct SupervisorClient: Sendable {
     ///
     /// - Parameter work: what the child should have survived, for the error.
     package func requireChildren(during work: String) async throws {
-        guard let now = try workspace.supervision() else { throw LaunchError.notRunning(workspace: workspace.root) }
+        guard let now = try workspace.supervision() else { throw Failure.notRunning(workspace: workspace.root) }
         let expected = now.faults.flatMap(\.holds)
         if let failed = now.children.first(where: { $0.hasFailed && !expected.contains($0.name) }) {
             throw failed.failure("during \(work)", in: workspace)
@@ -116,18 +118,18 @@ package struct SupervisorClient: Sendable {
     private func call<Value: Codable & Sendable>(
         _ request: SupervisorRequest, valueAtEnd: Value? = nil
     ) async throws -> (value: Value, connection: SupervisorSocket) {
-        let gone = LaunchError.notRunning(workspace: workspace.root)
+        let gone = Failure.notRunning(workspace: workspace.root)
         guard let connection = try workspace.connect()?.connection else {
-            throw workspace.hasCluster ? gone : LaunchError.noCluster(workspace: workspace.root)
+            throw workspace.hasCluster ? gone : Failure.noCluster(workspace: workspace.root)
         }
-        connection.send(SupervisorCall(request: request, usualRoot: Workspace().root))
+        connection.send(request)
         let value = try await withTaskCancellationHandler {
             try await onThread { () -> Value? in
                 while let reply = try connection.receive(SupervisorReply<Value>.self) {
                     switch reply {
                     case .progress(let text): progress(text)
                     case .done(let value): return value
-                    case .failed(.interrupted): throw CancellationError()
+                    case .failed(let error) where error.code == .interrupted: throw CancellationError()
                     case .failed(let error): throw error
                     }
                 }
@@ -144,15 +146,16 @@ package struct SupervisorClient: Sendable {
 extension Workspace {
     /// What the supervisor knows now; `nil` = there is none. It blocks for a moment, but needs no task of the
     /// supervisor.
-    package func supervision() throws(LaunchError) -> Supervision? { try connect()?.greeting }
+    package func supervision() throws(Failure) -> Supervision? { try connect()?.greeting }
 
-    fileprivate func connect(
+    func connect(
         timeout: Duration = .seconds(10)
-    ) throws(LaunchError) -> (connection: SupervisorSocket, greeting: Supervision)? {
+    ) throws(Failure) -> (connection: SupervisorSocket, greeting: Supervision)? {
         guard let connection = SupervisorSocket.connect(to: self) else { return nil }
         // The supervisor would close the connection without a word, as if it had just ended.
         guard [connection.peer.user, 0].contains(geteuid()) else {
-            throw .failed("user \(connection.peer.user) runs the cluster in \(root): type the command as that user")
+            throw Failure(
+                .notAllowed, "user \(connection.peer.user) runs the cluster in \(root): type the command as that user")
         }
         guard let greeting = try connection.receive(Supervision.self, timeout: timeout) else { return nil }
         return (connection, greeting)
@@ -167,7 +170,4 @@ extension Workspace {
             return true
         }
     }
-
-    /// Whether a fault stops the simulated central bank. Then it must not reply.
-    package var isCentralBankDown: Bool { (try? supervision())?.faults.contains(where: \.stopsCentralBank) ?? false }
 }

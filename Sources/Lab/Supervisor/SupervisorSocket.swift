@@ -1,7 +1,9 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanFaults
 import SuanpanText
+import SuanpanWorkspace
 
 /// What a command can ask of a supervisor. `SupervisorClient` explains each request.
 enum SupervisorRequest: Codable, Sendable {
@@ -23,19 +25,13 @@ enum SupervisorRequest: Codable, Sendable {
 /// One connection has one call:
 ///
 /// ```
-/// supervisor ──Supervision──▶ caller ──SupervisorCall──▶ supervisor ──progress …, then done or failed──▶ caller
+/// supervisor ──Supervision──▶ caller ──SupervisorRequest──▶ supervisor ──progress …, then done or failed──▶ caller
 /// ```
 /// A caller that ends its side of the connection, or dies, cancels the call.
-struct SupervisorCall: Codable, Sendable {
-    var request: SupervisorRequest
-    /// The workspace that the caller's commands find without `--dir`.
-    var usualRoot: String
-}
-
 enum SupervisorReply<Value: Codable & Sendable>: Codable, Sendable {
     case progress(String)
     case done(Value)
-    case failed(LaunchError)
+    case failed(Failure)
 }
 
 /// A Unix socket between a supervisor and its callers. A message is its length in four bytes, and then JSON. All
@@ -121,12 +117,13 @@ final class SupervisorSocket: Sendable {
     /// - Parameter timeout: zero = for ever.
     func receive<Message: Decodable>(
         _ type: Message.Type, timeout: Duration = .zero
-    ) throws(LaunchError) -> Message? {
+    ) throws(Failure) -> Message? {
         setTimeout(SO_RCVTIMEO, timeout)
         guard let head = try read(4), let json = try read(Int(head.withUnsafeBytes { $0.load(as: UInt32.self) }))
         else { return nil }
         guard let message = try? JSON.decode(type, from: json) else {
-            throw .failed(
+            throw Failure(
+                .processFailed,
                 "process \(peer.pid) runs another version of this program: 'kill \(peer.pid)' stops it gracefully")
         }
         return message
@@ -135,14 +132,15 @@ final class SupervisorSocket: Sendable {
     /// Waits until the peer has ended its side, or the time is over.
     func awaitEnd(timeout: Duration = .zero) { _ = try? receive(Bool.self, timeout: timeout) }
 
-    private func read(_ length: Int) throws(LaunchError) -> [UInt8]? {
+    private func read(_ length: Int) throws(Failure) -> [UInt8]? {
         var bytes = [UInt8](repeating: 0, count: length)
         var done = 0
         while done < length {
             let count = bytes[done...].withUnsafeMutableBytes { recv(descriptor, $0.baseAddress!, $0.count, 0) }
             if count < 0, errno == EINTR { continue }
             if count < 0, errno == EAGAIN {
-                throw .failed(
+                throw Failure(
+                    .processFailed,
                     "the supervisor (process \(peer.pid)) does not respond. If Ctrl-Z has suspended it, "
                         + "'kill -CONT \(peer.pid)' lets it continue; 'kill -9 \(peer.pid)' ends it with its cluster")
             }
@@ -162,13 +160,5 @@ final class SupervisorSocket: Sendable {
         let (seconds, attoseconds) = timeout.components
         var limit = timeval(tv_sec: Int(seconds), tv_usec: Int(attoseconds / 1_000_000_000_000))
         setsockopt(descriptor, SOL_SOCKET, option, &limit, socklen_t(MemoryLayout<timeval>.size))
-    }
-}
-
-/// Passes a name in the abstract namespace of Unix sockets to `bind` or `connect`.
-func withAbstractAddress(_ name: String, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Int32) -> Int32 {
-    let address = withUnsafeBytes(of: sa_family_t(AF_UNIX)) { Array($0) } + [0] + name.utf8
-    return address.withUnsafeBytes {
-        body($0.baseAddress!.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))
     }
 }

@@ -2,6 +2,7 @@ import Glibc
 import NIOPosix
 import SuanpanClearingModel
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanText
 import SuanpanWire
 import Synchronization
@@ -23,10 +24,10 @@ final class LineFile {
     private let writer = NIOThreadPool(numberOfThreads: 1)
     private let shared = Shared()
 
-    init(path: String) throws(LoadError) {
+    init(path: String) throws(Failure) {
         self.path = path
         descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
-        guard descriptor >= 0 else { throw .file(path: path, code: errno) }
+        guard descriptor >= 0 else { throw .file(path: path, action: "write", code: errno) }
         buffer.reserveCapacity(Self.chunkBytes + 4_096)
         writer.start()
     }
@@ -67,14 +68,14 @@ final class LineFile {
     }
 
     /// Writes the remaining lines and closes the file. Do not call this on the event loop.
-    func finish() throws(LoadError) {
+    func finish() throws(Failure) {
         handOver()
         // Shut the pool down only when all is written, because it may run waiting writes in the wrong order.
         while shared.queued.load(ordering: .acquiring) > 0 { usleep(200) }
         try? writer.syncShutdownGracefully()
         close(descriptor)
         let code = shared.failure.load(ordering: .relaxed)
-        if code != 0 { throw .file(path: path, code: code) }
+        if code != 0 { throw .file(path: path, action: "write", code: code) }
     }
 }
 

@@ -113,20 +113,3 @@ package enum LoadPhase: Sendable {
     /// The load sends no new payments, and waits for the payments in flight.
     case draining
 }
-
-package enum LoadError: Error, Hashable, Sendable, CustomStringConvertible {
-    case noIdentity
-    case notConnected([String])
-    case file(path: String, code: Int32)
-    case invalid(String)
-
-    package var description: String {
-        switch self {
-        case .noIdentity:
-            "no certificate of an instructing participant: the load needs one for each simulated institution"
-        case .notConnected(let errors): "no node can be reached" + (errors.last.map { ": \($0)" } ?? "")
-        case .file(let path, let code): "\(path) cannot be written: errno \(code)"
-        case .invalid(let what): what
-        }
-    }
-}

@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanWire
 
 /// How payments end.
@@ -75,7 +76,7 @@ extension LoadEngine {
         case .refused(let refusal):
             if case .ended = phase { return }
             let reason = "\(refusal.code.name): \(refusal.message)"
-            end(.failure(LoadError.invalid("the load cannot subscribe to the outcomes of its payments: \(reason)")))
+            end(.failure(Failure(.experiment, "the load cannot subscribe to the outcomes of its payments: \(reason)")))
         case .received(let part):
             if !silentFeeds.isEmpty { silentFeeds.remove(feed(of: identity, part.shard)) }
             // A line with the act `payment` repeats the reply: there was no authorisation, or the payment was rejected.

@@ -1,6 +1,7 @@
 import NIOCore
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanWire
 
 /// A running load, on one event loop.
@@ -79,9 +80,10 @@ final class LoadEngine: ClientDriverOwner {
                 mix: configuration.mix, credits: configuration.credits, slots: configuration.topology.slots,
                 authorisations: configuration.authorisations,
                 seed: configuration.seed, day: configuration.day(at: wall), sequence: first)
-        else { throw LoadError.noIdentity }
+        else { throw Failure.noIdentity }
         guard generator.canCredit else {
-            throw LoadError.invalid(
+            throw Failure(
+                .experiment,
                 "credits '\(configuration.credits.rawValue)': participants are on too few shards, or alone on theirs")
         }
         self.configuration = configuration
@@ -138,7 +140,8 @@ final class LoadEngine: ClientDriverOwner {
                 isWaitReported = false
                 run(from: now)
             } else if now - since > Self.maximumWait {
-                end(.failure(LoadError.notConnected(driver.errors)))
+                let reason = driver.errors.last.map { ": \($0)" } ?? ""
+                end(.failure(Failure(.nodeUnreachable, "no node can be reached\(reason)")))
             } else {
                 reportWait("connecting: after 3 s, the load begins without unreachable nodes", ifLonger: since, now)
             }

@@ -1,13 +1,14 @@
 import NIOCore
 import NIOPosix
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import Synchronization
 
 package enum LoadRunner {
     /// Runs a load on an event loop of its own, until every sent payment has a result. If the task is cancelled, the
     /// load ends without waiting: the payments in flight are unknown, and the result is valid.
     ///
-    /// - Throws: `LoadError` if the load cannot run. If the load runs but finds problems, the result contains them.
+    /// - Throws: `Failure` if the load cannot run. If the load runs but finds problems, the result contains them.
     package static func run(_ configuration: LoadConfiguration) async throws -> LoadResult {
         try check(configuration)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
@@ -53,20 +54,25 @@ package enum LoadRunner {
         return result
     }
 
-    private static func check(_ configuration: LoadConfiguration) throws(LoadError) {
+    private static func check(_ configuration: LoadConfiguration) throws(Failure) {
         guard !configuration.identities.isEmpty else { throw .noIdentity }
         guard (1...Limits.maximumRecords).contains(configuration.batch) else {
-            throw .invalid("a batch has 1 to \(Limits.maximumRecords) records")
+            throw Failure(.experiment, "a batch has 1 to \(Limits.maximumRecords) records")
         }
         let nodes = configuration.topology.nodes.count
         guard configuration.connections ?? nodes >= nodes else {
-            throw .invalid("\(nodes) nodes need \(nodes) connections at least: any of them may lead")
+            throw Failure(.experiment, "\(nodes) nodes need \(nodes) connections at least: any of them may lead")
         }
         guard configuration.paymentsInFlight >= 1, configuration.maximumPending >= 1, configuration.timeoutSeconds > 0,
             configuration.requestsPerConnection ?? 1 >= 1, configuration.requestsPerShard ?? 1 >= 1
-        else { throw .invalid("window, pending, requests in flight and timeout must be positive") }
+        else { throw Failure(.experiment, "window, pending, requests in flight and timeout must be positive") }
         guard configuration.warmUpSeconds >= 0, configuration.warmUpSeconds < configuration.plan.totalSeconds,
             configuration.intervalSeconds > 0
-        else { throw .invalid("the warm-up must be shorter than the load") }
+        else { throw Failure(.experiment, "the warm-up must be shorter than the load") }
     }
+}
+
+extension Failure {
+    static let noIdentity = Failure(
+        .certificate, "no certificate of an instructing participant: the load needs one for each simulated institution")
 }

@@ -1,15 +1,16 @@
+import SuanpanClearingModel
 import SuanpanText
 
 /// A time in which payments were offered to a shard, and it served none, whether they waited or were refused.
 package struct Outage: Codable, Hashable, Sendable {
-    package var shard: UInt16
+    package var shard: ShardID
     /// In seconds from the end of the warm-up.
     package var begin: Double
     package var end: Double
     /// `false` = the shard still served nothing at `end`, when the load last looked.
     package var isOver: Bool
 
-    package init(shard: UInt16, begin: Double, end: Double, isOver: Bool = true) {
+    package init(shard: ShardID, begin: Double, end: Double, isOver: Bool = true) {
         self.shard = shard
         self.begin = begin
         self.end = end
@@ -76,7 +77,8 @@ package struct OutageMeter: Sendable {
             shards[shard].longest = (0, 0)
             for (begin, end, isOver) in [(longest.begin, longest.end, true), (since, now, false)]
             where (begin..<end).overlaps(measured) {
-                outages.append(Outage(shard: UInt16(shard), begin: seconds(begin), end: seconds(end), isOver: isOver))
+                outages.append(
+                    Outage(shard: ShardID(UInt16(shard)), begin: seconds(begin), end: seconds(end), isOver: isOver))
             }
         }
         return outages

@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanText
 
 /// Plants attempts of each `Pattern` among the payments of a load. Money moves on only after it has arrived.
@@ -30,14 +31,15 @@ package struct Planter: Sendable {
     /// - Parameters:
     ///   - senders: the institutions whose certificates the load has.
     ///   - seconds: the length of the load. The attempts begin in its first half.
-    package init(population: Population, senders: [ParticipantID], seconds: Double, seed: UInt64) throws(LoadError) {
+    package init(population: Population, senders: [ParticipantID], seconds: Double, seed: UInt64) throws(Failure) {
         let inYuan = Set(population.participants.filter { $0.currency == Population.currency }.map(\.id))
         // The net debit caps of small banks are below the planted amounts.
         let banks = population.banks.map(\.participant).filter(inYuan.contains).prefix(16)
         let acquirers = Array(
             population.instructing.map(\.participant).filter { inYuan.contains($0) && senders.contains($0) }.prefix(4))
         guard !banks.isEmpty, acquirers.count >= 2 else {
-            throw .invalid("planted patterns need a bank, and two institutions with certificates, all in CNY")
+            throw Failure(
+                .experiment, "planted patterns need a bank, and two institutions with certificates, all in CNY")
         }
         var source = PatternSource(
             participants: banks + acquirers, acquirers: acquirers, random: SeededRandom(seed: ~seed))

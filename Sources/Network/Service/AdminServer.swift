@@ -1,4 +1,5 @@
 import NIOCore
+import NIOPosix
 import SuanpanHTTP
 import SuanpanTLS
 
@@ -99,5 +100,33 @@ package final class AdminServer {
                 connection.send(HTTPResponse(error, text: "\(error)\n"))
             }
         }
+    }
+}
+
+extension AdminServer {
+    /// Serves the pages while `body` runs.
+    ///
+    /// - Parameters:
+    ///   - pages: are made on the event loop.
+    ///   - body: gets the port, which the system chooses if `port` is 0.
+    /// - Throws: `SocketError` if it cannot listen, and what `body` throws.
+    package static func serve(
+        _ pages: [String: @Sendable () -> HTTPResponse], address: String, port: Int,
+        on loop: any EventLoop = MultiThreadedEventLoopGroup.singleton.next(), while body: (Int) async throws -> Void
+    ) async throws {
+        let bound = loop.makePromise(of: (NIOLoopBound<AdminServer>, Int).self)
+        loop.execute {
+            bind(on: loop, address: address, port: port, pages: pages.mapValues { $0 }) { result in
+                switch result {
+                case .success(let server): bound.succeed((NIOLoopBound(server, eventLoop: loop), server.port))
+                case .failure(let error): bound.fail(error)
+                }
+            }
+        }
+        let (server, port) = try await bound.futureResult.get()
+        var failure: (any Error)?
+        do { try await body(port) } catch { failure = error }
+        try await loop.submit { server.value.close() }.get()
+        if let failure { throw failure }
     }
 }

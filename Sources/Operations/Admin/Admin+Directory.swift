@@ -1,12 +1,16 @@
+import Glibc
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
+import SuanpanConfiguration
 import SuanpanWire
+import SuanpanWorkspace
 
-extension Workspace {
+extension Admin {
     /// Sends changes to the directory, as an operator. Throws an error that names the first refused change.
     @discardableResult
     package func change(_ changes: [DirectoryChange]) async throws -> DirectoryVersion {
-        let client = try Access.asOperator(self, timeout: .seconds(20))
+        let client = try asOperator(timeout: .seconds(20))
         defer { client.close() }
         let (reply, applied) = try await client.change(changes)
         guard let failure = reply.failures.first else { return reply.version }
@@ -15,8 +19,33 @@ extension Workspace {
             ? "Nothing has changed"
             : "The changes before \(DirectoryFile.key(changes[applied])) are applied, and none from there on: "
                 + "correct the file, and import it again"
-        throw LaunchError.failed(
+        throw Failure(
+            .refused,
             "the directory refused \(DirectoryFile.key(changes[failure.change])): \(failure.error.message). \(effect)")
+    }
+
+    /// Lets the gateways act for these participants, and issues their files. Returns when all gateways on this machine
+    /// do so.
+    ///
+    /// - Parameter standsIn: `nil` = as before, and no for a new participant.
+    @discardableResult
+    package func addToGateway(_ ids: [ParticipantID], standsIn: Bool?) async throws -> [GatewayFile.Participant] {
+        let cluster = try workspace.topology().cluster
+        let added = try await onThread {
+            let lock = try workspace.lock(workspace.certificates.lockFile)
+            defer { close(lock) }
+            return try workspace.write(workspace.gatewayFile(), adding: ids, standsIn: standsIn, cluster: cluster)
+        }
+        try await processes?.startNewGateways()
+        var late: [Int] = []
+        try await waitUntil(every: .milliseconds(20), for: .startTimeout) {
+            late = workspace.runningGateways().filter { !Set(added).isSubset(of: $0.value?.participants ?? []) }.map(
+                \.key)
+            return late.isEmpty
+        }
+        guard let number = late.min() else { return added }
+        throw Failure.timeout(
+            waitingFor: "gateway \(number)", .startTimeout, state: "its log says why it keeps the old file")
     }
 }
 

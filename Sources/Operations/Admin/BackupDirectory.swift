@@ -1,6 +1,6 @@
 import Glibc
 import SuanpanBackup
-import SuanpanLocalCluster
+import SuanpanFiles
 import SuanpanWire
 import SystemPackage
 
@@ -47,16 +47,15 @@ package final class BackupDirectory: BackupFiles {
     }
 
     package func append(_ bytes: [Slab], to name: String) throws(BackupError) {
-        try change(name, O_CREAT | O_APPEND) { file in for slab in bytes { try file.writeAll(slab.bytes) } }
+        try change(name) {
+            try open(name + suffix, O_WRONLY | O_CREAT | O_APPEND, to: "write") { file in
+                for slab in bytes { try file.writeAll(slab.bytes) }
+            }
+        }
     }
 
     package func finish(_ name: String) throws(BackupError) {
-        try change(name, 0) { file in
-            guard fsync(file.rawValue) == 0, rename("\(path)/\(name)\(suffix)", "\(path)/\(name)") == 0 else {
-                throw Errno(rawValue: errno)
-            }
-        }
-        try open(".", O_RDONLY, to: "sync") { guard fsync($0.rawValue) == 0 else { throw Errno(rawValue: errno) } }
+        try change(name) { try FileStore.publish([("\(path)/\(name)\(suffix)", "\(path)/\(name)")]) }
     }
 
     package func abandon(_ name: String) { unlink("\(path)/\(name)\(suffix)") }
@@ -66,13 +65,13 @@ package final class BackupDirectory: BackupFiles {
         throw .disk("cannot remove \(path)/\(name): \(Errno(rawValue: errno))")
     }
 
-    private func change(_ name: String, _ flags: Int32, _ body: (FileDescriptor) throws -> Void) throws(BackupError) {
+    private func change(_ name: String, _ body: () throws -> Void) throws(BackupError) {
         do {
-            try open(name + suffix, O_WRONLY | flags, to: "write", body)
+            try body()
         } catch {
             abandon(name)
             // Without the file's name, the text stays the same while the cause does.
-            throw .disk("cannot write to \(path):\(error.description.split(separator: ":").last ?? "")")
+            throw .disk("cannot write to \(path):\(String(describing: error).split(separator: ":").last ?? "")")
         }
     }
 

@@ -1,12 +1,11 @@
-import NIOCore
-import NIOPosix
 import SuanpanBackup
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanHTTP
-import SuanpanLocalCluster
 import SuanpanMeters
 import SuanpanWire
+import SuanpanWorkspace
 import Synchronization
 
 /// Drives a `BackupFollower` with the nodes of a workspace, and serves its metrics.
@@ -36,32 +35,11 @@ package final class BackupService: Sendable {
 
     package init(_ workspace: Workspace, target: String) { (self.workspace, self.target) = (workspace, target) }
 
-    /// Serves `/metrics` until the process ends. Returns the port.
-    package func listen(host: String, port: Int) async throws -> Int {
-        let loop = MultiThreadedEventLoopGroup.singleton.next()
-        let server = try await loop.submit { [self] in
-            let routes = HTTPRoutes(["GET /metrics": true])
-            let server = HTTPServer(limits: HTTPLimits()) { [self] request, connection in
-                do throws(HTTPError) {
-                    _ = try routes.match(request.get())
-                    var page = MetricsText()
-                    page.add(Self.meters, of: status.withLock { $0 })
-                    connection.send(HTTPResponse(page.text, type: MetricsText.contentType))
-                } catch {
-                    connection.send(HTTPResponse(error, text: "\(error)\n"))
-                }
-            }
-            return NIOLoopBound(server, eventLoop: loop)
-        }.get()
-        do {
-            let channel = try await ServerBootstrap(group: loop)
-                .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-                .childChannelInitializer { channel in loop.makeCompletedFuture { try server.value.accept(channel) } }
-                .bind(host: host, port: port).get()
-            return channel.localAddress?.port ?? port
-        } catch {
-            throw LaunchError.configuration("cannot listen on \(host):\(port): \(error). Give another --admin")
-        }
+    /// The page `/metrics`.
+    package var metrics: HTTPResponse {
+        var page = MetricsText()
+        page.add(Self.meters, of: status.withLock { $0 })
+        return HTTPResponse(page.text, type: MetricsText.contentType)
     }
 
     /// Runs until it is cancelled.
@@ -76,13 +54,13 @@ package final class BackupService: Sendable {
         for problem in follower.skipped { report("\(problem)") }
         defer { follower.flush() }
         var (reported, refusal): (String?, String?)
-        typealias Answer = (call: BackupFollower.Call, reply: Result<BackupReply, NodeProbe.Failure>)
+        typealias Answer = (call: BackupFollower.Call, reply: Result<BackupReply, Failure>)
         try await withThrowingTaskGroup(of: Answer?.self) { group in
             group.addTask { nil }
             while let event = try await group.next() {
                 try Task.checkCancellation()
                 if let (call, reply) = event {
-                    if case .failure(.refused(let text)) = reply { refusal = text }
+                    if case .failure(let error) = reply, error.code == .nodeRefused { refusal = error.message }
                     follower.heard(call, try? reply.get())
                 } else {
                     let problem = follower.problem.map { "the backup falls behind: \(refusal ?? $0.description)" }

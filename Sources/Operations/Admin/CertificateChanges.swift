@@ -1,16 +1,19 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanWire
+import SuanpanWorkspace
 
 /// Changes certificates while the cluster runs. After each change, the nodes reload their files.
 package struct CertificateChanges: Sendable {
-    private let workspace: Workspace
+    private let admin: Admin
+    private var workspace: Workspace { admin.workspace }
     private let progress: @Sendable (String) -> Void
     private var certificates: Certificates { workspace.certificates }
 
-    package init(_ workspace: Workspace, progress: @escaping @Sendable (String) -> Void) {
-        self.workspace = workspace
+    package init(_ admin: Admin, progress: @escaping @Sendable (String) -> Void) {
+        self.admin = admin
         self.progress = progress
     }
 
@@ -60,25 +63,25 @@ package struct CertificateChanges: Sendable {
             try workspace.update { $0.newAuthority = step }
             progress(step.progress)
             try certificates.carryOut(step, cluster: cluster)
-            let isElsewhere = try await activate(files: step.files)
+            try await activate(files: step.files)
             try workspace.update { $0.newAuthority = step.next }
             guard let next = step.next else { return }
-            if isElsewhere {
-                return progress("then type 'suanpan cluster certificates --new-authority\(workspace.flag)' again")
+            if admin.processes == nil {
+                return progress("then type 'suanpan cluster certificates new-authority' again")
             }
             step = next
         }
     }
 
     /// Says which command continues a replacement of the authority that is half done. `nil` = there is none.
-    package func unfinishedReplacement() throws(LaunchError) -> String? {
+    package func unfinishedReplacement() throws(Failure) -> String? {
         guard let step = try workspace.state().newAuthority else { return nil }
         return "the authority is only half replaced: '\(certificates.replacement)' continues with step "
             + step.progress
     }
 
     /// Only one command changes certificates at a time. That needs no supervisor: the nodes may be elsewhere.
-    private func lockCertificates() throws(LaunchError) -> Int32 {
+    private func lockCertificates() throws(Failure) -> Int32 {
         guard workspace.hasCluster else { throw .noCluster(workspace: workspace.root) }
         return try workspace.lock(certificates.lockFile)
     }
@@ -86,8 +89,8 @@ package struct CertificateChanges: Sendable {
     // MARK: - Revoked certificates
 
     /// Throws an error if nodes would not read the revocation list. Their files may have been written by hand.
-    private func requireLists() throws(LaunchError) {
-        let nodes = try workspace.state().nodes.map(\.nodeID).filter { node in
+    private func requireLists() throws(Failure) {
+        let nodes = try workspace.state().nodes.map(\.id).filter { node in
             guard let file = try? NodeFile(path: workspace.nodeFile(node)) else { return false }
             return file.revoked == nil
         }
@@ -105,7 +108,7 @@ package struct CertificateChanges: Sendable {
     private func reportConsequences(of revoked: [Certificates.Entry], in all: [Certificates.Entry]) async throws {
         func remedy(_ entries: [Certificates.Entry]) -> String {
             let names = entries.map(\.name).joined(separator: " ")
-            return "'suanpan cluster certificates --renew \(names)\(workspace.flag)' changes this"
+            return "'suanpan cluster certificates renew \(names)' changes this"
         }
         if revoked.contains(where: { !$0.nodes.isEmpty }) {
             // Some may have been revoked before. Only all of them together show whether a quorum is left.
@@ -114,7 +117,7 @@ package struct CertificateChanges: Sendable {
             progress(
                 "\(nodes.named) \(nodes.count == 1 ? "is" : "are") cut off from the other nodes and from new clients. "
                     + "Clients that run already keep their connections. \(remedy(isolated))")
-            let status = try await workspace.status()
+            let status = try await admin.status()
             if let warning = status.warning(without: nodes) { progress(warning) }
         }
         let operators = revoked.filter(\.isOperator)
@@ -128,37 +131,34 @@ package struct CertificateChanges: Sendable {
     /// Waits until all nodes use the new files. If the nodes run on other machines, says what to do there.
     ///
     /// - Parameter files: what other machines need, for people.
-    /// - Returns: whether the nodes run on other machines.
-    @discardableResult
-    private func activate(files: String) async throws -> Bool {
-        guard try !workspace.isElsewhere() else {
+    private func activate(files: String) async throws {
+        guard let processes = admin.processes else {
             progress(
                 "copy \(files) from \(certificates.directory) to the machines that use them. The nodes reload "
                     + "them by themselves. On Kubernetes, the operator's pod copies them within two minutes")
-            return true
+            return
         }
-        try await reloadNodes()
-        return false
+        try await reloadNodes(processes)
     }
 
     /// Nodes that do not run read the files when they start.
-    private func reloadNodes() async throws {
-        var waiting = try workspace.supervision()?.runningNodes ?? []
+    private func reloadNodes(_ processes: any ProcessControl) async throws {
+        var waiting = try processes.runningNodes()
         // They refuse to load such a certificate.
         let refused = waiting.filter { certificates.refusal(of: $0) != nil }
         if !refused.isEmpty { progress("\(refused.named): nobody accepts the certificate, so the old files stay") }
         waiting.removeAll(where: refused.contains)
         var reloads: [NodeID: Int] = [:]
         var errors: [String] = []
-        try await waitUntil(every: .milliseconds(5), for: Supervisor.startTimeout) {
-            waiting = waiting.filter((try workspace.supervision()?.runningNodes ?? []).contains)
-            for report in try await workspace.reports() where waiting.contains(NodeID(report.node)) {
+        try await waitUntil(every: .milliseconds(5), for: .startTimeout) {
+            waiting = waiting.filter(try processes.runningNodes().contains)
+            for report in try await admin.reports() where waiting.contains(NodeID(report.node)) {
                 guard let loaded = report.certificates else { continue }
                 let node = NodeID(report.node)
                 guard let before = reloads[node] else {
                     // A node that responds also handles the signal. It would end a node that has only begun to start.
                     reloads[node] = loaded.reloads
-                    try await SupervisorClient(workspace).reloadCertificates(on: node)
+                    try await processes.reloadCertificates(on: node)
                     continue
                 }
                 guard loaded.reloads > before else { continue }
@@ -168,11 +168,11 @@ package struct CertificateChanges: Sendable {
             return waiting.isEmpty
         }
         guard waiting.isEmpty else {
-            throw LaunchError.timeout(
-                waitingFor: "the reload of the certificates on \(waiting.named)", Supervisor.startTimeout,
-                state: "see 'suanpan cluster status\(workspace.flag)', then type the same command again")
+            throw Failure.timeout(
+                waitingFor: "the reload of the certificates on \(waiting.named)", .startTimeout,
+                state: "see 'suanpan cluster status', then type the same command again")
         }
-        guard errors.isEmpty else { throw LaunchError.failed(errors.joined(separator: "\n")) }
+        guard errors.isEmpty else { throw Failure(.certificate, errors.joined(separator: "\n")) }
     }
 }
 

@@ -1,23 +1,14 @@
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanTLS
 import SuanpanWire
+import SuanpanWorkspace
 
 /// Sends a `FoundRequest` to a node with the operator's certificate. The node need not be in the map, or have data.
+///
+/// A failure has the code `nodeUnreachable` if a later try may succeed, and `nodeRefused` otherwise.
 package struct NodeProbe: Sendable {
-    package enum Failure: Error, Hashable, Sendable, CustomStringConvertible {
-        /// Nobody replies at the address now. The text says why.
-        case unreachable(String)
-        /// The address belongs to another cluster or another node, or the node refuses. The text says which.
-        case refused(String)
-
-        package var description: String {
-            switch self {
-            case .unreachable(let text), .refused(let text): text
-            }
-        }
-    }
-
     private let cluster: ClusterID
     private let credentials: TLSCredentials
     private let certificates: Certificates
@@ -41,31 +32,28 @@ package struct NodeProbe: Sendable {
     package func send<R: Request>(
         _ request: R, to node: TopologyNode, timeout: Duration = .seconds(2)
     ) async throws(Failure) -> R.Reply {
-        do {
-            return try await request.sendOnce(
-                to: node.address, port: Int(node.port), node: node.id, of: cluster, credentials, timeout: timeout)
-        } catch {
-            let reason = if case .refused(let refusal) = error { refusal.message } else { "\(error)" }
-            throw error.isTransient
-                ? .unreachable("node \(node.id) does not reply: \(reason)")
-                : .refused("node \(node.id) cannot be used: \(reason)")
+        let endpoint = NodeEndpoint(host: node.address, port: Int(node.port), node: node.id, of: cluster) {
+            credentials
+        }
+        do { return try await endpoint.send(request, within: timeout) } catch {
+            throw Self.failure(error, of: node.id, mayPass: error.isTransient)
         }
     }
 
     /// For many requests: they share one connection.
     package func call<R: Request>(_ request: R, to node: TopologyNode) async -> Result<R.Reply, Failure> {
-        let key = NodeConnection.Key(
-            certificates: certificates, cluster: cluster, host: node.address, port: node.port, node: node.id,
-            holder: holder)
+        let endpoint = certificates.endpoint(node.address, node.port, node: node.id, of: cluster, as: holder)
         do {
-            return .success(try await key.send(request, within: .seconds(30), retries: false))
+            return .success(try await endpoint.send(request, within: .seconds(30)))
         } catch {
-            switch error {
-            case .refused(let refusal) where refusal.code.isTransient && refusal.code != .diskFull: fallthrough
-            case .unreachable, .lost, .timeout:
-                return .failure(.unreachable("node \(node.id) does not reply: \(error)"))
-            case .certificate, .refused: return .failure(.refused("node \(node.id) cannot be used: \(error)"))
-            }
+            let isDiskFull = if case .refused(let refusal) = error { refusal.code == .diskFull } else { false }
+            return .failure(Self.failure(error, of: node.id, mayPass: error.isTransient && !isDiskFull))
         }
+    }
+
+    private static func failure(_ error: NodeError, of node: NodeID, mayPass: Bool) -> Failure {
+        mayPass
+            ? Failure(.nodeUnreachable, "node \(node) does not reply: \(error)")
+            : Failure(.nodeRefused, "node \(node) cannot be used: \(error)")
     }
 }

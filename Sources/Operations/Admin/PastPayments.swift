@@ -3,6 +3,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
+import SuanpanWorkspace
 
 extension SuanpanClient {
     /// Replays the notifications of shards, from the oldest payment that they keep to where their logs end now. That
@@ -13,9 +14,9 @@ extension SuanpanClient {
     ///   - isComplete: whether nothing more is wanted; `nil` = everything is wanted.
     /// - Returns: `isExpired` says that payments may be missing, because the cluster no longer keeps their day. Later
     ///   payments follow from `cursor` on.
-    /// - Throws: `LaunchError` if a shard has no leader, or `CancellationError`.
+    /// - Throws: `Failure` if a shard has no leader, or `CancellationError`.
     package func pastPayments<Collected>(
-        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID], in workspace: Workspace,
+        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID],
         into start: Collected, until isComplete: ((Collected) -> Bool)? = nil,
         _ collect: (inout Collected, [FeedLine]) -> Void
     ) async throws -> (collected: Collected, isExpired: Bool, cursor: FeedCursor) {
@@ -25,7 +26,7 @@ extension SuanpanClient {
 
         // The first batch of a subscription from now on says where the shard's log ends.
         var ends: [ShardID: Ordinal] = [:]
-        try await read(events(of: participant, filter: filter), from: shards, in: workspace) { batch in
+        try await read(events(of: participant, filter: filter), from: shards) { batch in
             if let batch, ends[batch.shard] == nil {
                 ends[batch.shard] = batch.cursor[batch.shard]
                 cursor.set(batch.shard, to: cursor[batch.shard], in: batch.cursor.epoch(of: batch.shard))
@@ -33,7 +34,7 @@ extension SuanpanClient {
             return shards.allSatisfy { ends[$0] != nil }
         }
         var grace: ContinuousClock.Instant?
-        try await read(events(of: participant, filter: filter, from: cursor), from: shards, in: workspace) { batch in
+        try await read(events(of: participant, filter: filter, from: cursor), from: shards) { batch in
             guard let batch else {
                 let all = shards.reduce(0) { $0 + ends[$1]!.rawValue }
                 let read = shards.reduce(0) { $0 + min(ends[$1]!, cursor[$1]).rawValue }
@@ -41,7 +42,7 @@ extension SuanpanClient {
                 return false
             }
             guard !shards.contains(batch.shard) || batch.cursor.epoch(of: batch.shard) == cursor.epoch(of: batch.shard)
-            else { throw LaunchError.failed("the cluster was recovered from a loss meanwhile: repeat the command") }
+            else { throw Failure(.unavailable, "the cluster was recovered from a loss meanwhile: repeat the command") }
             collect(&collected, batch.events)
             (isExpired, cursor) = (isExpired || batch.mayHaveGaps, batch.cursor)
             let isAtEnd = shards.allSatisfy { cursor[$0] >= ends[$0]! }
@@ -55,7 +56,7 @@ extension SuanpanClient {
 
     /// Passes each batch to `isDone`, and `nil` every three seconds, until it returns `true`.
     private func read(
-        _ stream: EventStream, from shards: [ShardID], in workspace: Workspace,
+        _ stream: EventStream, from shards: [ShardID],
         until isDone: (EventBatch?) throws -> Bool
     ) async throws {
         // A node that serves a subscription sends a batch every second.
@@ -68,7 +69,7 @@ extension SuanpanClient {
                 let statuses = silent.isEmpty ? [] : try await windowStatuses()
                 let leaderless = statuses.filter { $0.reply == nil && silent.contains($0.shard) }.map(\.shard)
                 guard leaderless.isEmpty else {
-                    throw LaunchError.unavailable("no leader in \(leaderless.named)", in: workspace)
+                    throw Failure.unavailable("no leader in \(leaderless.named)")
                 }
                 silent = Set(shards)
             }

@@ -3,6 +3,7 @@ import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanText
+import SuanpanWorkspace
 
 /// The result of a payment for people and for scripts: its outcome, what to do next, and the exit code.
 package struct PaymentReport: Sendable {
@@ -66,12 +67,11 @@ package struct PaymentReport: Sendable {
 
     /// What to know or do next. `nil` = nothing is left to do.
     package var advice: String? {
-        let command = "suanpan payment \(id)"
-        let lookUp = "look up the outcome with '\(command)\(workspace.flag)'"
+        let lookUp = "look up the outcome with 'suanpan payment \(id)'"
         let doNotPay = "\(lookUp), and do not pay in another way until there is one"
         return switch result {
         case .decided(let decision) where decision.status == .notFound:
-            "this is not final: '\(command) --void\(workspace.flag)' voids the id for ever"
+            "this is not final: 'suanpan payment void \(id)' voids the id for ever"
         case .decided(let decision) where decision.outcome == .reserved: "no authorisation response yet: \(lookUp)"
         case .decided(let decision) where isRepeated && decision.outcome == .dayNotOpen:
             "an earlier try may still be accepted when this day opens: then \(doNotPay)"
@@ -89,7 +89,7 @@ package struct PaymentReport: Sendable {
     /// Why a payment was refused. If the cause is in the cluster, also where to look.
     private func reason(_ code: RefusalCode) -> String {
         guard code.isTransient, let slots = try? workspace.topology().slots else { return code.reason }
-        return "\(code.reason) in shard \(slots.route(id)), see 'suanpan cluster status\(workspace.flag)'"
+        return "\(code.reason) in shard \(slots.route(id)), see 'suanpan cluster status'"
     }
 
     /// Why a payment was rejected, and what to do next.
@@ -97,7 +97,7 @@ package struct PaymentReport: Sendable {
         // A new agreement has a number of its own.
         let agreement = outcome.row.guidance == .sign ? " --agreement NUMBER" : ""
         return outcome.advice(
-            on: id, to: creditor, resuming: (resumedBy ?? "suanpan payment resume \(id)\(agreement)") + workspace.flag,
+            on: id, to: creditor, resuming: resumedBy ?? "suanpan payment resume \(id)\(agreement)",
             until: resumable(outcome))
     }
 
@@ -182,9 +182,9 @@ extension RecordResult {
 
 extension SuanpanClient {
     /// The participant's currency. Only regulators, operators and the participant itself may query it.
-    package func currency(of participant: ParticipantID, in workspace: Workspace) async throws -> UInt16 {
+    package func currency(of participant: ParticipantID) async throws -> UInt16 {
         let position = try await position(of: participant)
-        guard position.status != nil else { throw LaunchError.unknownParticipant(participant, in: workspace) }
+        guard position.status != nil else { throw Failure.unknownParticipant(participant) }
         return position.currency
     }
 }

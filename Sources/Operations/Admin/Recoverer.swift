@@ -1,14 +1,16 @@
 import SuanpanBackup
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanGrowth
-import SuanpanLocalCluster
 import SuanpanSettlement
 import SuanpanWire
+import SuanpanWorkspace
 
 /// Drives a `Recovery` with the nodes and the central bank of a workspace. The nodes may run on any machine.
 package struct Recoverer: Sendable {
-    private let workspace: Workspace
+    private let admin: Admin
+    private var workspace: Workspace { admin.workspace }
     /// The nodes on other machines whose disks are gone.
     package var lost: [NodeID] = []
     /// Whether an epoch begins also if every shard has a leader.
@@ -21,7 +23,7 @@ package struct Recoverer: Sendable {
     /// How long the nodes may take after the confirmation, and after each restored shard.
     package var timeout = Duration.seconds(120)
 
-    package init(_ workspace: Workspace) { self.workspace = workspace }
+    package init(_ admin: Admin) { self.admin = admin }
 
     /// - Parameter confirm: gets the plan before anything is changed. It throws an error to stop there.
     /// - Returns: what was done; `nil` = nothing was lost.
@@ -33,9 +35,9 @@ package struct Recoverer: Sendable {
         let verified = try files.map { try VerifiedBackup($0, cluster: known.cluster) }
         var epoch = Epoch.zero
         // On this machine, a node is lost if it is stopped and its data is gone.
-        let running = try workspace.isElsewhere() ? nil : workspace.supervision()?.runningNodes ?? []
-        let withData = try running == nil ? [] : workspace.stoppedWithData()
-        let gone = state.nodes.map(\.nodeID).filter { running?.contains($0) == false && !withData.contains($0) }
+        let running = try admin.processes?.runningNodes()
+        let withData = try admin.stoppedWithData()
+        let gone = state.nodes.map(\.id).filter { running?.contains($0) == false && !withData.contains($0) }
         let saved = verified.map { backup in
             // New machines may have other addresses.
             var content = backup.content
@@ -50,17 +52,17 @@ package struct Recoverer: Sendable {
             try Task.checkCancellation()
             switch recovery.step {
             case .send(let request, let node):
-                do throws(NodeProbe.Failure) {
+                do throws(Failure) {
                     recovery.heard(try await probe.send(request, to: known.node(node.id) ?? node))
                 } catch {
-                    guard case .unreachable = error else { throw LaunchError.failed("\(error)") }
+                    guard error.code == .nodeUnreachable else { throw Failure(.recoveryRefused, "\(error)") }
                     recovery.heard(nil)
                 }
             case .pause:
                 if let deadline, .now > deadline {
-                    throw LaunchError.timeout(
+                    throw Failure.timeout(
                         waitingFor: "the recovery", timeout,
-                        state: "\(recovery.waitingFor). See 'suanpan cluster status\(flag)', and repeat the command")
+                        state: "\(recovery.waitingFor). See 'suanpan cluster status', and repeat the command")
                 }
                 try await Task.sleep(for: .milliseconds(100))
                 recovery.resume(now: Clocks.monotonic())
@@ -88,8 +90,8 @@ package struct Recoverer: Sendable {
                     try Task.checkCancellation()
                     let reply = await probe.call(request, to: known.node(node.id) ?? node)
                     if case .failure(let error) = reply {
-                        guard case .unreachable = error else {
-                            throw LaunchError.failed("\(error). Repeat the command")
+                        guard error.code == .nodeUnreachable else {
+                            throw Failure(.recoveryRefused, "\(error). Repeat the command")
                         }
                         try await Task.sleep(for: .seconds(1))
                     }
@@ -101,14 +103,14 @@ package struct Recoverer: Sendable {
             case .done(nil) where needsEmptyDisks: throw isLiving(nil)
             case .done(let plan): return plan
             case .refused(let refusal):
-                throw LaunchError.failed(try text(of: refusal, stopped: withData))
+                throw Failure(.recoveryRefused, text(of: refusal, stopped: withData))
             }
         }
     }
 
     /// Says what the plan's table does not show.
     private func warn(of plan: Recovery.Plan) async {
-        let nodes = (try? await workspace.reports()) ?? []
+        let nodes = (try? await admin.reports()) ?? []
         for source in plan.sources where !source.needsBackup {
             let node = nodes.first { $0.node == source.node.rawValue }
             let lacksRuns = node?.shards.first { $0.id == source.shard.rawValue }?.missingRunRecords != nil
@@ -121,38 +123,36 @@ package struct Recoverer: Sendable {
         let oldest = plan.sources.map(\.end.ledgerTime).filter { $0 > .zero }.min()
         guard let oldest, oldest.rawValue + Limits.longestOutage < Clocks.wall().rawValue else { return }
         progress(
-            "the logs are days old: while this runs, confirm the date with 'suanpan window calendar confirm\(flag)'")
+            "the logs are days old: while this runs, confirm the date with 'suanpan window calendar confirm'")
     }
 
-    private func isLiving(_ node: NodeID?) -> LaunchError {
-        .failed(
+    private func isLiving(_ node: NodeID?) -> Failure {
+        Failure(
+            .recoveryRefused,
             (node.map { "node \($0) has data" } ?? "every shard has a leader")
                 + ", and a restore needs empty disks. Nothing was changed. For single shards, see 'suanpan cluster "
-                + "recover --backup DIR\(flag)'")
+                + "recover --backup DIR'")
     }
 
-    /// Follows every command that a message suggests, so that the command finds this cluster.
-    private var flag: String { workspace.flag }
-
     /// - Parameter stopped: the stopped nodes of this machine whose data is still there.
-    private func text(of refusal: Recovery.Refusal, stopped: [NodeID]) throws -> String {
+    private func text(of refusal: Recovery.Refusal, stopped: [NodeID]) -> String {
         let reason: String
         switch refusal {
-        case .silent(let nodes) where try workspace.isElsewhere():
+        case .silent(let nodes) where admin.processes == nil:
             reason =
                 "no reply from \(nodes.named). A node may only be partitioned from here, and commit with other nodes: "
                 + "check it. If its disk is gone, add --lost \(nodes[0])"
         case .silent where !stopped.isEmpty:
             reason = """
                 stopped nodes still have their data. Start these nodes first:
-                    suanpan cluster restart \(stopped.target)\(flag)
+                    suanpan cluster restart \(stopped.target)
                 If a node cannot read its disk any more, move \(workspace.root)/node-N/data away, and type this \
                 command again
                 """
         case .silent(let nodes):
             reason =
-                "node \(nodes[0]) runs and is unresponsive: 'suanpan cluster unpause \(nodes[0])\(flag)' resumes a "
-                + "paused node, 'suanpan cluster restart \(nodes[0])\(flag)' starts it again"
+                "node \(nodes[0]) runs and is unresponsive: 'suanpan cluster unpause \(nodes[0])' resumes a "
+                + "paused node, 'suanpan cluster restart \(nodes[0])' starts it again"
         case .running(let node): reason = "node \(node) is not lost, it runs with its data: leave out --lost \(node)"
         case .givenUp(let node):
             reason = "node \(node) runs on a disk that the cluster has given up: stop it, and move its data away"

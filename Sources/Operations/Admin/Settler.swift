@@ -1,16 +1,19 @@
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanISO20022
-import SuanpanLocalCluster
 import SuanpanSettlement
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 /// Drives a `SettlementAgent` with the cluster and the central bank of a workspace. It may be cancelled or killed at
 /// any moment: the next one goes on, and no window is settled twice.
 package struct Settler: Sendable {
-    private let workspace: Workspace
+    private let admin: Admin
+    private var workspace: Workspace { admin.workspace }
     /// Where the settlement file of each window is written. The name ends in .csv or .xml, and gets its number.
     package var file: String?
     /// How long to wait until a window is closed, or until the central bank replies.
@@ -22,17 +25,17 @@ package struct Settler: Sendable {
     /// another settler has booked it.
     package var confirms: @Sendable (CentralBank.Difference) async -> Bool = { _ in false }
 
-    package init(_ workspace: Workspace) { self.workspace = workspace }
+    package init(_ admin: Admin) { self.admin = admin }
 
     /// Settles every window that is cut off, and returns the open one.
     ///
     /// - Parameter follows: whether to settle later windows too, until the task is cancelled. Then it also outlasts
     ///   the timeout, a cluster that is down, and a full disk.
     package func run(follows: Bool, _ settled: (Settlement, CentralBank.Booking) -> Void) async throws -> WindowID {
-        let reader = try Access.asRegulator(workspace)
+        let reader = try admin.asRegulator()
         defer { reader.close() }
         let id = try await Access.settlementAgent(of: reader.allParticipants(), in: workspace)
-        let client = try Access.asParticipant(id, workspace)
+        let client = try admin.asParticipant(id)
         defer { client.close() }
         var agent = SettlementAgent(cluster: client.topology.cluster, shards: client.topology.shardCount)
         var deadline = ContinuousClock.now + timeout
@@ -76,7 +79,7 @@ package struct Settler: Sendable {
                     if difference != shown, await confirms(difference) {
                         agent.confirmed = difference.digestText
                     } else {
-                        guard follows else { throw LaunchError.failed(request(toConfirm: difference)) }
+                        guard follows else { throw Failure(.notConfirmed, request(toConfirm: difference)) }
                         noteOnce(request(toConfirm: difference) + "\nthis command then goes on by itself")
                         try await Task.sleep(for: .milliseconds(500))
                     }
@@ -86,7 +89,7 @@ package struct Settler: Sendable {
                     note(
                         "participant \(position.participant) is in default: it could not pay the \(due) that were due, "
                             + "and its collateral has paid them. It can neither send payments nor withdraw money until "
-                            + position.participant.release(in: workspace))
+                            + position.participant.endDefaultCommand)
                 case .settled(let settlement, let booking):
                     settled(settlement, booking)
                     deadline = .now + timeout
@@ -95,8 +98,6 @@ package struct Settler: Sendable {
                 agent.receivedNothing()
                 noteOnce("\(error); trying again")
                 try await Task.sleep(for: .seconds(1))
-            } catch let error as OldEpoch {
-                throw LaunchError.failed(error.description)
             }
         }
     }
@@ -104,20 +105,17 @@ package struct Settler: Sendable {
     private func request(toConfirm difference: CentralBank.Difference) -> String {
         """
         the difference after the loss is not booked, and no window is settled before it. To book it:
-            suanpan settle --confirm \(difference.digestText)\(file.map { " --file \($0)" } ?? "")\(workspace.flag)
+            suanpan settle --confirm \(difference.digestText)\(file.map { " --file \($0)" } ?? "")
         """
-    }
-
-    /// A refusal of the central bank that ends with the recovery.
-    private struct OldEpoch: Error, CustomStringConvertible {
-        let description: String
     }
 
     /// A shard may have no leader for a while, all nodes may be down, and a disk may be full.
     private static func isTransient(_ error: any Error) -> Bool {
         switch error {
         case ClientError.misconfigured: false
-        case is ClientError, is OldEpoch, LaunchError.file, LaunchError.notRunning: true
+        case is ClientError: true
+        // The central bank refuses an old epoch only until the recovery has ended.
+        case let failure as Failure: [.oldEpoch, .file, .notDurable, .notRunning].contains(failure.code)
         default: false
         }
     }
@@ -132,15 +130,17 @@ package struct Settler: Sendable {
             let waits = (try? await WindowStatusPoll(reader))?.waits(for: window) ?? []
             return SettlementError.notClosed(window, waits.isEmpty ? [wait] : waits)
         case .centralBank:
-            return LaunchError.failed(
+            return Failure(
+                .notSettled,
                 "the central bank has not replied for window \(window). It may have booked it: "
-                    + "'suanpan settle\(workspace.flag)' retries, and nothing is booked twice")
+                    + "'suanpan settle' retries, and nothing is booked twice")
         case .fork:
-            return LaunchError.failed(
+            return Failure(
+                .forked,
                 "window \(window) is not settled: the log of a shard has forked, and acknowledged payments may be "
-                    + "missing. See 'suanpan cluster status\(workspace.flag)'")
+                    + "missing. See 'suanpan cluster status'")
         case .lagging(let shard):
-            return LaunchError.unavailable("shard \(shard) lags behind the directory", in: workspace)
+            return Failure.unavailable("shard \(shard) lags behind the directory")
         case .transfer(let participant, let result):
             let reason =
                 switch result {
@@ -148,10 +148,11 @@ package struct Settler: Sendable {
                 case .refused(let code): code.reason
                 case .unknown, .expired: "no reply in time"
                 }
-            return LaunchError.failed(
+            return Failure(
+                .notSettled,
                 "the ledger does not take the deposits and withdrawals of participant \(participant) again "
                     + "(\(reason)). If the participant or the settlement agent was lost too, add it again. "
-                    + "Then run 'suanpan settle\(workspace.flag)'")
+                    + "Then run 'suanpan settle'")
         }
     }
 
@@ -162,14 +163,14 @@ package struct Settler: Sendable {
     ) async throws -> SettlementAgent.Progress {
         switch agent.step {
         case .windows(.cutOff(let window)):
-            let office = try Access.asOperator(workspace)
+            let office = try admin.asOperator()
             defer { office.close() }
             return try await agent.received(office.windows(.cutOff(window)))
         case .visit(let window):
-            if workspace.isCentralBankDown { return .waiting(window, .centralBank) }
+            if admin.processes?.isCentralBankDown == true { return .waiting(window, .centralBank) }
             let (old, calendar) = (agent, client.topology.calendar)
             let progress: SettlementAgent.Progress
-            (agent, progress) = try await atCentralBank { bank in
+            (agent, progress) = try await workspace.atCentralBank { bank in
                 var new = old
                 let now = Clocks.wall()
                 let progress = try new.visit(&bank, as: id, on: calendar.day(at: now), at: now)
@@ -179,14 +180,14 @@ package struct Settler: Sendable {
         case .submit(let records):
             // A transfer keeps the id of the agent that began it.
             let sender = records[0].id.instructing
-            let own = sender == id ? nil : try Access.asParticipant(sender, workspace)
+            let own = sender == id ? nil : try admin.asParticipant(sender)
             defer { own?.close() }
             for end in try await (own ?? client).submit(records.filter { $0.id.instructing == sender }) {
                 agent.received(end.result, of: end.id)
             }
             return .advanced
         case .windows(let operation): return try await agent.received(client.windows(operation))
-        case .change(let changes): return try await agent.received(workspace.change(changes))
+        case .change(let changes): return try await agent.received(admin.change(changes))
         case .position(let participant): return try await agent.received(reader.position(of: participant))
         case .report(let request):
             do {
@@ -198,7 +199,7 @@ package struct Settler: Sendable {
             }
         case .book(let settlement):
             let booking: CentralBank.Booking?
-            do { booking = try await book(settlement) } catch let error as LaunchError {
+            do { booking = try await book(settlement) } catch let error as Failure where error.code != .oldEpoch {
                 throw noted(error, settlement.window)
             }
             // The file comes first, because no agent returns to a window that is settled.
@@ -207,26 +208,13 @@ package struct Settler: Sendable {
         }
     }
 
-    private func atCentralBank<Reply: Sendable>(
-        _ order: @escaping @Sendable (inout CentralBank) throws -> Reply
-    ) async throws -> Reply {
-        try await workspace.atCentralBank { bank in
-            do {
-                return try order(&bank)
-            } catch let refusal as CentralBank.Refusal {
-                guard case .oldEpoch = refusal else { throw refusal }
-                throw OldEpoch(description: "the central bank refuses: \(refusal)")
-            }
-        }
-    }
-
     /// A cluster whose disks were copied back may have nothing to settle, and still lack what is booked.
     private func compareBooks(_ reader: SuanpanClient) async throws {
-        guard !workspace.isCentralBankDown, let books = try? workspace.centralBank() else { return }
+        guard admin.processes?.isCentralBankDown != true, let books = try? workspace.centralBank() else { return }
         let directory = try await reader.windows(nil)
         do {
-            try await atCentralBank { _ in try books.require(directory) }
-        } catch let error as LaunchError {
+            try await workspace.atCentralBank { _ in try books.require(directory) }
+        } catch let error as Failure where error.code != .oldEpoch {
             throw noted(error, directory.windows.open)
         }
     }
@@ -240,8 +228,8 @@ package struct Settler: Sendable {
 
     /// `nil` = no reply has come.
     private func book(_ settlement: Settlement) async throws -> CentralBank.Booking? {
-        if workspace.isCentralBankDown { return nil }
-        let (booking, isLost, delay) = try await atCentralBank { bank in
+        if admin.processes?.isCentralBankDown == true { return nil }
+        let (booking, isLost, delay) = try await workspace.atCentralBank { bank in
             (try bank.settle(settlement, at: Clocks.wall()), bank.losesReply(), bank.behaviour.delayMilliseconds)
         }
         try await Task.sleep(for: .milliseconds(delay))
@@ -276,13 +264,11 @@ extension SuanpanClient {
     ) async throws -> [(currency: CurrencyCode, text: String)] {
         let agents = AgentDirectory(try await profiles())
         return try settlement.messages(
-            agent: agent, time: WallTime(booking.time), (topology.cluster, topology.calendar), agents)
+            agent: agent, time: booking.time, (topology.cluster, topology.calendar), agents)
     }
 }
 
 extension ParticipantID {
     /// The command that ends the participant's default.
-    package func release(in workspace: Workspace) -> String {
-        "'suanpan participants set \(self) --end-default\(workspace.flag)'"
-    }
+    package var endDefaultCommand: String { "'suanpan participants end-default \(self)'" }
 }

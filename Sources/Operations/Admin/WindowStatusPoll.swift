@@ -1,7 +1,9 @@
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanSettlement
 import SuanpanWire
+import SuanpanWorkspace
 
 /// The status of the windows: what the directory has decided, and how far each shard is.
 package struct WindowStatusPoll: Sendable {
@@ -67,12 +69,13 @@ extension SuanpanClient {
     }
 
     /// Throws an error if the window was not cut off yet.
-    package func requireCutOff(_ window: WindowID, in workspace: Workspace) async throws {
+    package func requireCutOff(_ window: WindowID) async throws {
         let open = try await windows().open
         guard window >= open else { return }
-        throw LaunchError.failed(
+        throw Failure(
+            .windowOpen,
             window == open
-                ? "window \(window) is still open: 'suanpan window cut-off\(workspace.flag)' ends it"
+                ? "window \(window) is still open: 'suanpan window cut-off' ends it"
                 : "there is no window \(window) yet: the open one is \(open)")
     }
 }

@@ -1,51 +1,36 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanFiles
 import SuanpanTLS
 import SuanpanText
 import SuanpanWire
-
-/// The address of some node of a cluster, from which a tool learns all others.
-package struct Seed: Codable, Hashable, Sendable, CustomStringConvertible {
-    let host: String
-    let port: UInt16
-
-    /// Reads `HOST:PORT`. An IPv6 address stands in brackets.
-    package init?(_ text: String) {
-        guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[colon...].dropFirst()), port > 0 else {
-            return nil
-        }
-        (host, self.port) = (text[..<colon].filter { $0 != "[" && $0 != "]" }, port)
-        if host.isEmpty { return nil }
-    }
-
-    package var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
-}
+import SuanpanWorkspace
 
 extension Workspace {
-    /// Makes this the workspace of a cluster that runs elsewhere, or gives such a workspace other seeds.
+    /// Makes this the workspace of a cluster that runs elsewhere, or gives such a workspace other seeds. The caller
+    /// holds the lock of the workspace.
     ///
     /// - Parameter folder: has `ca.pem`, `operator.pem` and `operator.key`. The workspace links to it.
     package func connect(to seeds: [Seed], certificates folder: String) async throws -> ClusterTopology {
         let source = Certificates(directory: absolutePath(folder))
         let cluster = try source.operatorsCluster()
-        let lock = try await WorkspaceLock(self, makesFolder: true)
-        defer { lock.release() }
         if hasCluster, try state().seeds == nil || state().cluster != cluster.description {
-            throw LaunchError.configuration("there is a cluster in \(root) already: name another --dir")
+            throw Failure.configuration("there is a cluster in \(root) already: name another --dir")
         }
         // 'cluster purge' removes this name. So it must be no more than a link.
         var status = stat()
         let isTaken = lstat(certificates.directory, &status) == 0 && status.st_mode & S_IFMT != S_IFLNK
         guard !isTaken, source != certificates, hasCluster || !FileStore.exists(topologyFile) else {
-            throw LaunchError.configuration(
-                "\(root) has 'certificates' or 'topology.yaml' of its own: name another --dir")
+            throw Failure.configuration("\(root) has 'certificates' or 'topology.yaml' of its own: name another --dir")
         }
         let map = try await source.map(of: cluster, from: seeds)
         let topology = map.topology.withUsedDistances
         unlink(certificates.directory)
         guard symlink(source.directory, certificates.directory) == 0 else {
-            throw LaunchError.file(path: certificates.directory, action: "make the link", code: errno)
+            throw Failure.file(path: certificates.directory, action: "make the link", code: errno)
         }
         var state = ClusterState(
             cluster: cluster.description, nodes: topology.nodes.map { .init($0) }, allowFaults: false, participants: 0)
@@ -59,7 +44,7 @@ extension Workspace {
 
 extension Certificates {
     /// The cluster that the operator's certificate names.
-    fileprivate func operatorsCluster() throws(LaunchError) -> ClusterID {
+    fileprivate func operatorsCluster() throws(Failure) -> ClusterID {
         if let missing = [authority, certificate("operator"), key("operator")].first(where: { !FileStore.exists($0) }) {
             throw .configuration("there is no \(missing): copy it from the workspace in which the cluster was made")
         }
@@ -72,19 +57,30 @@ extension Certificates {
         return cluster
     }
 
+    /// A node as the holder of one of these certificates calls it, on a connection that its requests share.
+    func endpoint(
+        _ host: String, _ port: UInt16, node: NodeID? = nil, of cluster: ClusterID, as holder: String = "operator"
+    ) -> NodeEndpoint {
+        NodeEndpoint(host: host, port: Int(port), node: node, of: cluster, sharedBy: certificate(holder)) {
+            try credentials(holder)
+        }
+    }
+
     /// The newest map of the seeds that reply.
-    func map(of cluster: ClusterID, from seeds: [Seed]) async throws(LaunchError) -> ClusterMap {
+    func map(of cluster: ClusterID, from seeds: [Seed]) async throws(Failure) -> ClusterMap {
         let places = seeds.indices.map { NodeID(UInt32($0)) }
         let replies = await Nodes.each(places) { place throws(NodeError) in
             let seed = seeds[Int(place.rawValue)]
-            let key = NodeConnection.Key(certificates: self, cluster: cluster, host: seed.host, port: seed.port)
-            return try await key.send(ClusterRequest(), within: .seconds(1)).map
+            let endpoint = endpoint(seed.host, seed.port, of: cluster)
+            return try await endpoint.send(ClusterRequest(), within: .seconds(1), retries: true).map
         }
         if let map = replies.values.compactMap({ try? $0.get() }).max(by: { $0.number < $1.number }) { return map }
         let errors = zip(seeds, places).compactMap { seed, place -> String? in
             guard case .failure(let error) = replies[place] else { return nil }
             return "\n    \(seed): \(error)"
         }
-        throw .failed("no seed has sent the map of cluster \(cluster): give the port of a node" + errors.joined())
+        throw Failure(
+            .nodeUnreachable,
+            "no seed has sent the map of cluster \(cluster): give the port of a node" + errors.joined())
     }
 }

@@ -1,10 +1,12 @@
 import Logging
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanFiles
 import SuanpanGateway
-import SuanpanLocalCluster
 import SuanpanTLS
+import SuanpanWorkspace
 
 /// Makes a gateway's members from `gateway.yaml` and the client certificates, and keeps them up to date.
 struct GatewayRoster: Sendable {
@@ -35,7 +37,7 @@ struct GatewayRoster: Sendable {
             }
         }
         if let id = missing.keys.min() {
-            throw LaunchError.configuration(
+            throw Failure.configuration(
                 "\(workspace.gatewayPath) has participant \(id), but no certificate 'gateway-client-N' names it: "
                     + "'suanpan gateway add \(id)' issues one, in the workspace that has ca.key")
         }
@@ -44,14 +46,16 @@ struct GatewayRoster: Sendable {
     }
 
     /// Announces the gateway, and then follows the files until the task is cancelled.
-    mutating func follow(for gateway: Gateway, at address: String, lock: GatewayLock, log: Logger) async throws {
+    mutating func follow(
+        for gateway: Gateway, at address: String, lock: GatewayLock, log: Logger, ready: (String) -> Void
+    ) async throws {
         func publish() {
             let served = gateway.members.map { GatewayFile.Participant(id: $0.key, standsIn: $0.value.standsIn) }
             // A full disk must not end the gateway. Then only commands miss the report.
             try? lock.publish(RunningGateway(address: address, participants: served))
         }
         publish()
-        Supervisor.report(ChildReport(address: address))
+        ready(address)
         var (seen, read): ([Int], [Int]) = ([], [])
         while true {
             try await Task.sleep(for: .milliseconds(100))

@@ -6,7 +6,7 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package static let currentVersion = 3
 
     package struct Node: Codable, Hashable, Sendable {
-        package var id: UInt32
+        package var id: NodeID
         package var city: String
         package var dataCentre: String
         package var address: String
@@ -18,7 +18,7 @@ package struct ClusterState: Codable, Hashable, Sendable {
 
         /// A node of a new cluster.
         package init(_ node: TopologyNode) {
-            id = node.id.rawValue
+            id = node.id
             city = node.city
             dataCentre = node.dataCentre
             address = node.address
@@ -26,9 +26,8 @@ package struct ClusterState: Codable, Hashable, Sendable {
             admin = node.adminPort
         }
 
-        package var nodeID: NodeID { NodeID(id) }
         /// The addresses on which the node listens: for other nodes and clients, and for the admin port.
-        var listeners: [Listener] {
+        package var listeners: [Listener] {
             [Listener(address: address, port: port), Listener(address: "127.0.0.1", port: admin)]
         }
     }
@@ -43,9 +42,14 @@ package struct ClusterState: Codable, Hashable, Sendable {
     }
 
     /// What a command has asked for, and the ids that the nodes got.
-    struct Addition: Codable, Hashable, Sendable {
-        var wanted: [NewNode]
-        var ids: [NodeID]
+    package struct Addition: Codable, Hashable, Sendable {
+        package var wanted: [NewNode]
+        package var ids: [NodeID]
+
+        package init(wanted: [NewNode], ids: [NodeID]) {
+            self.wanted = wanted
+            self.ids = ids
+        }
     }
 
     package struct Gateway: Codable, Hashable, Sendable {
@@ -57,11 +61,11 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var cluster: String
     /// Those of the map with the number `mapNumber`.
     package var nodes: [Node]
-    var mapNumber: UInt64 = 1
+    package var mapNumber: UInt64 = 1
     /// The nodes that have left the map. Their folders stay.
-    var dropped: [NodeID] = []
+    package var dropped: [NodeID] = []
     /// The last `cluster add-node` that was interrupted.
-    var unwatched: Addition?
+    package var unwatched: Addition?
     /// Only a workspace that has created its cluster may found it.
     package var founding = Founding.done
     /// Whether the nodes accept commands that inject faults.
@@ -69,13 +73,13 @@ package struct ClusterState: Codable, Hashable, Sendable {
     /// The number of participants that were generated for this cluster; 0 if they come from a file.
     package var participants: Int
     /// Whether they are in the directory.
-    var isImported = false
+    package var isImported = false
     /// Whether simulated banks run beside the nodes.
     package var hasBanks = false
     /// `nil` = the cluster was created without gateways, or without generated participants.
     package var foreign: ForeignParticipants?
     /// The next step of a rotation of the certificate authority; `nil` = none is under way.
-    var newAuthority: AuthorityStep?
+    package var newAuthority: AuthorityStep?
     /// Set if `cluster connect` has made the workspace. Then no node runs in it.
     package var seeds: [Seed]?
     /// An older file lacks this key.
@@ -94,13 +98,10 @@ package struct ClusterState: Codable, Hashable, Sendable {
         self.participants = participants
     }
 
-    /// Whether the nodes run on other machines, unless a supervisor runs them here.
-    func isElsewhere(_ topology: ClusterTopology) -> Bool { seeds != nil || !topology.isOneMachine }
-
-    package func node(_ id: NodeID) -> Node? { nodes.first { $0.nodeID == id } }
+    package func node(_ id: NodeID) -> Node? { nodes.first { $0.id == id } }
 
     package mutating func update(_ id: NodeID, _ change: (inout Node) -> Void) {
-        guard let index = nodes.firstIndex(where: { $0.nodeID == id }) else { return }
+        guard let index = nodes.firstIndex(where: { $0.id == id }) else { return }
         change(&nodes[index])
     }
 }
@@ -108,5 +109,38 @@ package struct ClusterState: Codable, Hashable, Sendable {
 extension PortBlock {
     func gateways(_ count: Int) -> [ClusterState.Gateway] {
         (0..<count).map { ClusterState.Gateway(port: gatewayPort($0), admin: gatewayAdminPort($0)) }
+    }
+}
+
+/// The address of some node of a cluster, from which a tool learns all others.
+package struct Seed: Codable, Hashable, Sendable, CustomStringConvertible {
+    package let host: String
+    package let port: UInt16
+
+    /// Reads `HOST:PORT`. An IPv6 address stands in brackets.
+    package init?(_ text: String) {
+        guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[colon...].dropFirst()), port > 0 else {
+            return nil
+        }
+        (host, self.port) = (text[..<colon].filter { $0 != "[" && $0 != "]" }, port)
+        if host.isEmpty { return nil }
+    }
+
+    package var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+}
+
+/// A node that an operator wants. `MapEditor.plan` chooses what is `nil`.
+package struct NewNode: Codable, Hashable, Sendable {
+    package var city: String?
+    package var dataCentre: String?
+    package var id: NodeID?
+    /// Of a node that somebody else starts. `nil` = the supervisor starts it on this machine.
+    package var address: String?
+    package var port: UInt16?
+
+    package init(
+        city: String? = nil, dataCentre: String? = nil, id: NodeID? = nil, address: String? = nil, port: UInt16? = nil
+    ) {
+        (self.city, self.dataCentre, self.id, self.address, self.port) = (city, dataCentre, id, address, port)
     }
 }

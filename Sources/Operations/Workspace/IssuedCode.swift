@@ -1,4 +1,6 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanFiles
 
 /// What a simulated wallet remembers of a code that it has issued to a payer. The code itself is random.
 package struct IssuedCode: Hashable, Sendable {
@@ -22,14 +24,14 @@ extension Workspace {
     private func codeFile(_ digits: String) -> String { "\(codeDirectory)/\(digits)" }
 
     /// - Parameter digits: the whole code.
-    package func remember(_ digits: String, _ code: IssuedCode) throws(LaunchError) {
+    package func remember(_ digits: String, _ code: IssuedCode) throws(Failure) {
         try FileStore.makeDirectory(codeDirectory, mode: 0o700)
         let text = "\(code.payment) \(code.account) \(code.acceptBy)\n"
         try FileStore.replace(codeFile(digits), with: text, mode: 0o600)
     }
 
     /// `nil` = no wallet has issued this code.
-    package func issuedCode(_ digits: String) throws(LaunchError) -> IssuedCode? {
+    package func issuedCode(_ digits: String) throws(Failure) -> IssuedCode? {
         let path = codeFile(digits)
         guard let bytes = try FileStore.bytesIfPresent(path) else { return nil }
         let fields = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isWhitespace)

@@ -1,5 +1,6 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanFiles
 
 /// The clusters that the user has made or started on this machine.
 ///
@@ -17,7 +18,7 @@ package enum KnownClusters {
         return state.map { "\($0)/suanpan/clusters" }
     }
 
-    static func add(_ workspace: Workspace, _ cluster: ClusterID) {
+    package static func add(_ workspace: Workspace, _ cluster: ClusterID) {
         guard let folder, FileStore.read("\(folder)/\(cluster)") != workspace.root else { return }
         try? FileStore.makeDirectory(folder, mode: 0o700)
         try? FileStore.replace("\(folder)/\(cluster)", with: workspace.root)

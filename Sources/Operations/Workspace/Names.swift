@@ -13,21 +13,17 @@ extension [NodeID] {
 
 extension [ShardID] {
     /// For a sentence: `the directory and shards 1-4`.
-    package var named: String { ShardList(map(\.rawValue)).named }
-}
-
-extension [ClusterStatus.Group] {
-    package var named: String { ShardList(map(\.id)).named }
+    package var named: String { ShardList(self).named }
 }
 
 /// Shards as people read them: `directory 1-4 7`.
-struct ShardList {
+package struct ShardList {
     /// A longer list of numbers is only counted.
     private static let length = 18
 
     private let shards: [UInt16]
 
-    init(_ shards: [UInt16]) { self.shards = shards.sorted() }
+    package init(_ shards: [ShardID]) { self.shards = shards.map(\.rawValue).sorted() }
 
     /// `-` if there are none.
     private var text: String {
@@ -43,14 +39,14 @@ struct ShardList {
     }
 
     /// For a cell of a table.
-    var short: String {
+    package var short: String {
         if text.count <= Self.length { return text }
         return shards.first == 0 ? "directory, \(shards.count - 1) more" : "\(shards.count) shards"
     }
 
     /// For a sentence: with the word "shard" where numbers follow.
-    var named: String {
-        let numbered = ShardList(shards.filter { $0 != 0 })
+    package var named: String {
+        let numbered = ShardList(shards.filter { $0 != 0 }.map { ShardID($0) })
         let directory = shards.first == 0 ? ["the directory"] : []
         let numbers: [String] =
             switch numbered.shards.count {

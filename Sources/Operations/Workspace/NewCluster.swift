@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanText
 
@@ -22,10 +23,10 @@ package struct NewCluster: Sendable {
     package init(
         plan: TopologyPlan, allowFaults: Bool = false, logLevel: String = "info", logFormat: LogFormat = .text,
         participants: Int, banksAuthorise: Bool = false, gateways: Int = 0
-    ) throws(FlagError) {
+    ) throws(Failure) {
         let possible = Population.minimumCount...Limits.maximumParticipants
         guard participants == 0 || possible.contains(participants) else {
-            throw FlagError(
+            throw Failure.usage(
                 "--participants \(participants): give 0, or \(possible.lowerBound) to \(possible.upperBound)")
         }
         self.plan = plan
@@ -39,7 +40,7 @@ package struct NewCluster: Sendable {
 
     /// The first participants of the gateways. There are none if the directory is empty, or has no room for them and
     /// the foreign participants.
-    func gatewayBanks(in topology: ClusterTopology) -> [ParticipantID] {
+    package func gatewayBanks(in topology: ClusterTopology) -> [ParticipantID] {
         guard let count = population?.participants.count else { return [] }
         let banks = Population.gatewayBanks(beside: count).participants.map(\.id)
         let all = count + banks.count + ForeignParticipants(after: banks[1]).ids.count
@@ -50,15 +51,15 @@ package struct NewCluster: Sendable {
     ///
     /// - Parameter base: the first port of a free block, for nodes without ports. `nil` if nobody will start the
     ///   cluster.
-    package func topology(base: UInt16? = nil) throws(LaunchError) -> ClusterTopology {
+    package func topology(base: UInt16? = nil) throws(Failure) -> ClusterTopology {
         var random = SystemRandomNumberGenerator()
         // The participants with the most payments are spread over different shards.
-        let topology = try LaunchError.configuring {
+        let topology = try Failure.configuring {
             try plan.complete(
                 cluster: ClusterID(high: random.next(), low: random.next()), base: base ?? PortBlock.firstBase,
                 largest: population?.largest ?? [])
         }
-        try LaunchError.configuring { try topology.check(participants: population?.participants.count ?? 0) }
+        try Failure.configuring { try topology.check(participants: population?.participants.count ?? 0) }
         if let conflict = topology.portConflict {
             throw .configuration("\(conflict): give one of them another port")
         }

@@ -1,4 +1,5 @@
 import Glibc
+import SuanpanCommandSupport
 import SuanpanConfiguration
 import Synchronization
 
@@ -26,19 +27,21 @@ package enum PortProbe {
 }
 
 extension Listener {
-    var isTaken: Bool { PortProbe.blocker(address, port) == EADDRINUSE }
+    package var isTaken: Bool { PortProbe.blocker(address, port) == EADDRINUSE }
 }
 
 /// Keeps two new clusters from choosing the same ports. It holds a name in the abstract namespace of Unix sockets for
 /// each of its ports. So nobody waits for a lock, and the reservation ends with the process.
-final class PortReservation: Sendable {
+package final class PortReservation: Sendable {
     private let sockets = Mutex<[Int32]>([])
+
+    package init() {}
 
     deinit { release() }
 
     /// Returns the first base, from 7400 on, whose whole block of ports is free on every address that the nodes will
     /// use, and belongs to no other cluster that this machine knows.
-    func reserveBlock(nodes: Int, gateways: Int) throws(LaunchError) -> UInt16 {
+    func reserveBlock(nodes: Int, gateways: Int) throws(Failure) -> UInt16 {
         let known = KnownClusters.ports
         let step = PortBlock(base: PortBlock.firstBase, nodes: nodes).length
         for base in stride(from: Int(PortBlock.firstBase), to: 32_000, by: step) {
@@ -55,18 +58,21 @@ final class PortReservation: Sendable {
             if isFree, KnownClusters.ports.isDisjoint(with: ports) { return UInt16(base) }
             release()
         }
-        throw .failed(
+        throw Failure(
+            .portInUse,
             "no block of \(step) ports is free from \(PortBlock.firstBase) to 32000: 'suanpan cluster list' shows the "
                 + "clusters that have them, and 'suanpan cluster purge --dir DIR' removes one")
     }
 
     /// The first free port from `first` on, for a node that is added. Multiples of ten are left to gateways.
-    func reservePort(from first: UInt16, besides taken: Set<UInt16>) throws(LaunchError) -> UInt16 {
+    package func reservePort(from first: UInt16, besides taken: Set<UInt16>) throws(Failure) -> UInt16 {
         let known = KnownClusters.ports.union(taken)
         let free = (first ... .max).first {
             $0 % 10 != 0 && !known.contains($0) && reserve($0) && PortProbe.blocker("0.0.0.0", $0) == 0
         }
-        guard let free else { throw .failed("no port is free from \(first) on: 'ss -ltn' shows who has them") }
+        guard let free else {
+            throw Failure(.portInUse, "no port is free from \(first) on: 'ss -ltn' shows who has them")
+        }
         return free
     }
 
@@ -81,5 +87,13 @@ final class PortReservation: Sendable {
             for descriptor in sockets { close(descriptor) }
             sockets = []
         }
+    }
+}
+
+/// Passes a name in the abstract namespace of Unix sockets to `bind` or `connect`.
+package func withAbstractAddress(_ name: String, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Int32) -> Int32 {
+    let address = withUnsafeBytes(of: sa_family_t(AF_UNIX)) { Array($0) } + [0] + name.utf8
+    return address.withUnsafeBytes {
+        body($0.baseAddress!.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))
     }
 }

@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanFaults
 
@@ -10,25 +11,25 @@ extension TopologyPlan {
     ///   each node, but at most three. From six nodes on, each city then has two data centres.
     package init(
         nodes: Int, shards: Int, replicas: Int, sites: String? = nil, retainedDays: Int = Limits.usualRetainedDays
-    ) throws(FlagError) {
+    ) throws(Failure) {
         var grid = SiteGrid(nodes: nodes)
         if let sites {
-            guard let wanted = SiteGrid(sites) else { throw FlagError("--sites '\(sites)': \(SiteGrid.form)") }
+            guard let wanted = SiteGrid(sites) else { throw Failure.usage("--sites '\(sites)': \(SiteGrid.form)") }
             grid = wanted
         }
-        try FlagError.require("--nodes", nodes, in: 1...Limits.maximumNodes)
-        try FlagError.require("--shards", shards, in: 1...Limits.maximumShards)
-        try FlagError.require("--retained-days", retainedDays, in: Limits.retainedDays)
+        try require("--nodes", nodes, in: 1...Limits.maximumNodes)
+        try require("--shards", shards, in: 1...Limits.maximumShards)
+        try require("--retained-days", retainedDays, in: Limits.retainedDays)
         guard replicas % 2 == 1, (1...Limits.maximumReplicas).contains(replicas) else {
-            throw FlagError("--replicas \(replicas): give an odd number from 1 to \(Limits.maximumReplicas)")
+            throw Failure.usage("--replicas \(replicas): give an odd number from 1 to \(Limits.maximumReplicas)")
         }
         guard nodes >= grid.count else {
-            throw FlagError(
+            throw Failure.usage(
                 "--sites \(grid) has \(grid.count) data centres but there are only \(nodes) nodes: "
                     + "give every data centre a node, or fewer sites")
         }
         guard replicas <= nodes else {
-            throw FlagError(
+            throw Failure.usage(
                 "--replicas \(replicas) do not fit on --nodes \(nodes): add nodes or choose fewer replicas")
         }
         let planned = grid.places(nodes: nodes).enumerated().map { index, place in
@@ -39,7 +40,7 @@ extension TopologyPlan {
     }
 
     /// Gives every node the ports that follow from `--ports BASE`, also if the topology file names others.
-    package mutating func setPorts(base: UInt16) throws(FlagError) {
+    package mutating func setPorts(base: UInt16) throws(Failure) {
         let block = try PortBlock(flag: base, nodes: nodes.count)
         for index in nodes.indices {
             nodes[index].port = block.port(index)
@@ -50,18 +51,13 @@ extension TopologyPlan {
 
 extension PortBlock {
     /// The block that the user asks for with `--ports`.
-    init(flag base: UInt16, nodes: Int) throws(FlagError) {
+    init(flag base: UInt16, nodes: Int) throws(Failure) {
         self.init(base: base, nodes: nodes)
-        try FlagError.require("--ports", Int(base), in: 1_024...Int(UInt16.max) - length)
+        try require("--ports", Int(base), in: 1_024...Int(UInt16.max) - length)
     }
 }
 
-/// A flag has an impossible value. Commands exit with code 64.
-package struct FlagError: Error, Hashable, Sendable, CustomStringConvertible {
-    package let description: String
-    package init(_ description: String) { self.description = description }
-
-    static func require(_ flag: String, _ value: Int, in range: ClosedRange<Int>) throws(FlagError) {
-        if !range.contains(value) { throw Self("\(flag) \(value): give \(range.lowerBound) to \(range.upperBound)") }
-    }
+/// Throws an error if the value of a flag is out of its range.
+private func require(_ flag: String, _ value: Int, in range: ClosedRange<Int>) throws(Failure) {
+    if !range.contains(value) { throw .usage("\(flag) \(value): give \(range.lowerBound) to \(range.upperBound)") }
 }

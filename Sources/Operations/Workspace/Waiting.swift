@@ -31,3 +31,8 @@ package func onThread<Value: Sendable>(_ work: @escaping @Sendable () throws -> 
         Thread.detachNewThread { continuation.resume(with: Result { try work() }) }
     }
 }
+
+extension Duration {
+    /// How long a process may take until it is ready.
+    package static let startTimeout = Duration.seconds(30)
+}

@@ -1,4 +1,6 @@
 import Glibc
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanSettlement
 import SuanpanText
 
@@ -15,9 +17,9 @@ extension Workspace {
     }
 
     /// New books if no money has moved yet. Throws an error if the file is lost, older, or of another cluster.
-    package func centralBank() throws(LaunchError) -> CentralBank { try stored().books }
+    package func centralBank() throws(Failure) -> CentralBank { try stored().books }
 
-    private func stored() throws(LaunchError) -> Stored {
+    private func stored() throws(Failure) -> Stored {
         let state = try state()
         // The books are written first, so they are read last.
         guard let expected = FileStore.read(centralBankRevisionFile).flatMap({ Int($0.dropLast()) }) else {
@@ -52,12 +54,13 @@ extension Workspace {
         do {
             return try await onThread { try changeBooks(order) }
         } catch let refusal as CentralBank.Refusal {
-            throw LaunchError.failed("the central bank refuses: \(refusal)")
+            let code: Failure.Code = if case .oldEpoch = refusal { .oldEpoch } else { .centralBankRefused }
+            throw Failure(code, "the central bank refuses: \(refusal)")
         }
     }
 
     private func changeBooks<Reply>(_ order: (inout CentralBank) throws -> Reply) throws -> Reply {
-        guard hasCluster else { throw LaunchError.noCluster(workspace: root) }
+        guard hasCluster else { throw Failure.noCluster(workspace: root) }
         let lock = try lock(centralBankRevisionFile)
         defer { close(lock) }
         var stored = try stored()

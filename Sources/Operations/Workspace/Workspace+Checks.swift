@@ -1,11 +1,13 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanFiles
 
 /// What is checked before the first process starts, so that the user does not wait for nodes that cannot work.
 extension Workspace {
     /// Throws an error that names every node whose ports cannot be used.
-    func checkPorts(of nodes: [ClusterState.Node]) throws(LaunchError) {
+    package func checkPorts(of nodes: [ClusterState.Node]) throws(Failure) {
         var (errors, elsewhere, isTaken) = ([String](), [String](), false)
         for node in nodes {
             for listener in node.listeners where !listener.address.contains(":") {
@@ -34,32 +36,36 @@ extension Workspace {
         if !errors.isEmpty { throw .configuration(errors.joined(separator: "\n")) }
     }
 
+    private func isInUse(_ node: NodeID) -> Bool { FileStore.isLocked("\(dataDirectory(node))/lock") }
+
     /// Says who uses a port, and what to type.
     private func user(of listener: Listener) -> String {
         for other in KnownClusters.all where other != self {
-            guard (try? other.state())?.nodes.flatMap(\.listeners).contains(listener) == true, other.isRunning
+            guard (try? other.state())?.nodes.flatMap(\.listeners).contains(listener) == true,
+                other.nodesWithFolder.contains(where: other.isInUse)
             else { continue }
-            return "the cluster in \(other.root) uses its ports. 'suanpan cluster down\(other.flag)' stops that cluster"
+            return
+                "the cluster in \(other.root) uses its ports. 'suanpan cluster down\(other.dirOption)' stops it"
         }
         return "end the process that does ('ss -ltnp sport = :\(listener.port)' shows it)"
     }
 
     /// Throws an error if a node runs on one of these disks. No supervisor knows of a node that systemd or the user has
     /// started, but every node locks its data directory.
-    func requireUnusedDisks(of nodes: [NodeID]) async throws {
-        func isInUse(_ node: NodeID) -> Bool { FileStore.isLocked("\(dataDirectory(node))/lock") }
+    package func requireUnusedDisks(of nodes: [NodeID]) async throws {
         // The nodes of a supervisor that was killed a moment ago may still be ending.
         try await waitUntil(for: .seconds(2)) { !nodes.contains(where: isInUse) }
         guard let node = nodes.first(where: isInUse) else { return }
-        throw LaunchError.failed(
+        throw Failure(
+            .alreadyRunning,
             "node \(node) still runs on \(dataDirectory(node)): stop it first ('lslocks' shows its process). Nothing "
                 + "was removed")
     }
 
     /// Throws an error if a disk has no room for the logs of a new cluster. It would take no payments. A cluster
     /// that has logs already can start on a full disk.
-    func checkSpace(for nodes: [ClusterState.Node]) throws(LaunchError) {
-        let nodes = nodes.map(\.nodeID)
+    package func checkSpace(for nodes: [ClusterState.Node]) throws(Failure) {
+        let nodes = nodes.map(\.id)
         guard !nodes.contains(where: hasLog) else { return }
         var disks: [dev_t: [NodeID]] = [:]
         for node in nodes {
@@ -72,7 +78,7 @@ extension Workspace {
             guard let free = FileStore.freeBytes(dataDirectory(nodes[0])), free < needed else { continue }
             throw .configuration(
                 "the disk of \(nodes.named) is too small: \(free >> 20) MiB are free, \(needed >> 20) MiB are needed\n"
-                    + "free space, then start the cluster with 'suanpan cluster up\(flag)'")
+                    + "free space, then start the cluster with 'suanpan cluster up'")
         }
     }
 }

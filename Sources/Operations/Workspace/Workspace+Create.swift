@@ -1,26 +1,21 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanFiles
 import SuanpanText
 
 /// Creates and removes the files of a cluster.
 extension Workspace {
-    /// Creates a cluster that this command does not start. Its nodes may belong on other machines.
-    package func create(_ new: NewCluster, progress: (String) -> Void = { _ in }) async throws {
-        let lock = try await WorkspaceLock(self, makesFolder: true)
-        defer { lock.release() }
-        try create(new, isForHere: false, ports: PortReservation(), progress: progress)
-    }
-
     /// Writes topology, certificates and node files. The caller holds the lock of the workspace.
     ///
     /// - Parameter isForHere: whether the nodes will run on this machine. Then nothing is created if they could not
     ///   listen on their ports.
-    func create(
+    package func create(
         _ new: NewCluster, isForHere: Bool = true, ports: PortReservation, progress: (String) -> Void
-    ) throws(LaunchError) {
+    ) throws(Failure) {
         guard !hasCluster else {
-            throw .configuration("there is a cluster in \(root) already: 'suanpan cluster purge\(flag)' removes it")
+            throw .configuration("there is a cluster in \(root) already: 'suanpan cluster purge' removes it")
         }
         try removeUnfinished()
         let names = FileStore.names(root) ?? []
@@ -45,7 +40,7 @@ extension Workspace {
     /// Removes the files of a cluster whose creation was interrupted. Its nodes have never run. Returns whether there
     /// was one.
     @discardableResult
-    private func removeUnfinished() throws(LaunchError) -> Bool {
+    private func removeUnfinished() throws(Failure) -> Bool {
         guard !hasCluster, FileStore.exists(unfinishedFile) else { return false }
         for name in FileStore.names(root) ?? []
         where name.hasPrefix("node-") || name.hasPrefix("topology.yaml") || name.hasPrefix("gateway.yaml")
@@ -60,7 +55,7 @@ extension Workspace {
     }
 
     private func make(_ new: NewCluster, isForHere: Bool, ports: PortReservation, progress: (String) -> Void)
-        throws(LaunchError)
+        throws(Failure)
     {
         var topology = try new.topology()
         // Which ports are free here means nothing to other machines.
@@ -120,16 +115,14 @@ extension Workspace {
         KnownClusters.add(self, topology.cluster)
     }
 
-    /// Deletes a stopped cluster with its data, also if its creation was interrupted. Throws an error if it runs.
+    /// Deletes a stopped cluster with its data, also if its creation was interrupted. The caller holds the lock.
     ///
     /// - Parameter keepsDirectory: whether the workspace stays, even if it is empty.
-    package func purge(keepsDirectory: Bool = false) async throws {
-        let lock = try await WorkspaceLock(self)
-        defer { lock.release() }
+    package func delete(keepsDirectory: Bool) async throws {
         if try !removeUnfinished() {
             try await requireUnusedDisks(of: nodesWithFolder)
             guard try await waitUntil(for: .seconds(2), { runningGateways().isEmpty }) else {
-                throw LaunchError.failed("a gateway still runs in \(root): stop it first. Nothing was removed")
+                throw Failure(.alreadyRunning, "a gateway still runs in \(root): stop it first. Nothing was removed")
             }
             try removeFiles()
         }
@@ -137,14 +130,8 @@ extension Workspace {
         if !keepsDirectory { rmdir(root) }
     }
 
-    /// Stops the cluster if it runs, and purges it.
-    package func remove() async throws {
-        if try supervision() != nil { try await SupervisorClient(self).down() }
-        try await purge()
-    }
-
     /// Writes nothing, because the disk may be full.
-    private func removeFiles() throws(LaunchError) {
+    private func removeFiles() throws(Failure) {
         let paths = [
             certificates.directory, topologyFile, logDirectory, centralBankFile, targetFile, agreementFile,
             codeDirectory, settlementRefusalFile, centralBankRevisionFile, gatewayPath, gatewayDirectory, ratesFile,

@@ -1,6 +1,8 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanFileFormats
+import SuanpanFiles
 import SuanpanText
 import SuanpanWire
 
@@ -25,7 +27,7 @@ extension Workspace {
     /// Copies the addresses and ports of a stopped cluster from `topology.yaml` to `cluster.json`, `node.yaml` and the
     /// maps. They differ after `changePorts`, or if the user has changed the file. Also writes them for Prometheus
     /// (`file_sd_configs`).
-    func readTopology(isStopped: Bool) throws(LaunchError) {
+    package func readTopology(isStopped: Bool) throws(Failure) {
         if !FileStore.exists(topologyFile), let map = try storedMaps().first?.map {
             try FileStore.replace(topologyFile, with: TopologyFile.text(map.topology))
         }
@@ -49,7 +51,7 @@ extension Workspace {
     }
 
     /// Throws an error if `topology.yaml` has changed a key that must never change.
-    package func requireUnchanged(_ topology: ClusterTopology) throws(LaunchError) {
+    package func requireUnchanged(_ topology: ClusterTopology) throws(Failure) {
         guard let stored = try storedMaps().first?.map.topology else { return }
         let fixed = TopologyDigest.Key.routing + [.retainedDays]
         let keys =
@@ -58,22 +60,22 @@ extension Workspace {
         guard let keys else { return }
         throw .configuration(
             "\(topologyFile) has changed \(keys), which must never change: undo that, or remove the file. Then "
-                + "'suanpan cluster up\(flag)' writes it again from the nodes' map")
+                + "'suanpan cluster up' writes it again from the nodes' map")
     }
 
-    func mapFile(_ node: NodeID) -> String { "\(dataDirectory(node))/\(FileName.map)" }
+    package func mapFile(_ node: NodeID) -> String { "\(dataDirectory(node))/\(FileName.map)" }
 
     /// The readable maps of this cluster in the data directories, the newest first.
-    func storedMaps() throws(LaunchError) -> [(path: String, map: ClusterMap)] {
+    package func storedMaps() throws(Failure) -> [(path: String, map: ClusterMap)] {
         let state = try state()
         return state.nodes.compactMap { node -> (path: String, map: ClusterMap)? in
-            let path = mapFile(node.nodeID)
+            let path = mapFile(node.id)
             return (try? FileStore.bytes(path)).flatMap { $0.withUnsafeBytes { MapFile($0) } }.map { (path, $0.map) }
         }.filter { $0.map.topology.cluster.description == state.cluster }.sorted { $0.map.number > $1.map.number }
     }
 
     /// Nodes with new addresses would not find each other, to agree on a new map. So it goes into their files.
-    private func readdressMaps(_ topology: ClusterTopology) throws(LaunchError) {
+    private func readdressMaps(_ topology: ClusterTopology) throws(Failure) {
         let stored = try storedMaps()
         guard let newest = stored.first?.map else { return }
         var map = newest
@@ -84,21 +86,21 @@ extension Workspace {
         guard try state().founding == .done else {
             throw .configuration(
                 "the founding of the cluster was interrupted: start it once with its old addresses, or remove it with "
-                    + "'suanpan cluster purge\(flag)'")
+                    + "'suanpan cluster purge'")
         }
         // The directory's log may hold a few maps that no file has yet.
         map.number += 100
         for (path, _) in stored { try FileStore.replace(path, with: MapFile(map).encoded, mode: 0o600) }
     }
 
-    func writeTargets(of topology: ClusterTopology) throws(LaunchError) {
+    package func writeTargets(of topology: ClusterTopology) throws(Failure) {
         let targets = try topology.metricTargets(isHere: true) + gatewayTargets(of: topology)
         try FileStore.replace(targetFile, with: JSON.text(targets) + "\n")
     }
 
-    private func gatewayTargets(of topology: ClusterTopology) throws(LaunchError) -> [MetricTarget] {
+    private func gatewayTargets(of topology: ClusterTopology) throws(Failure) -> [MetricTarget] {
         var targets = try zip(supervisedGateways(), state().gateways).map { ("\($0)", "127.0.0.1:\($1.admin)") }
-        if let cards = try cards() { targets.append((Child.cardLink.name, "\(Self.cardHost):\(cards.admin)")) }
+        if let cards = try cards() { targets.append(("card-link", "\(Self.cardHost):\(cards.admin)")) }
         return targets.map { name, address in
             MetricTarget(targets: [address], labels: ["cluster": topology.cluster.description, "gateway": name])
         }

@@ -1,4 +1,6 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanSettlement
 import SuanpanWire
 
@@ -11,17 +13,17 @@ extension Workspace {
     /// The window in the first line, and the reason after it.
     var settlementRefusalFile: String { "\(root)/settlement-refused.txt" }
 
-    package func noteRefusal(of window: WindowID, why: String) throws(LaunchError) {
+    package func noteRefusal(of window: WindowID, why: String) throws(Failure) {
         try FileStore.replace(settlementRefusalFile, with: "\(window)\n\(why)\n")
     }
 
     /// - Parameter settled: the last settled window.
-    func settlementRefusal(after settled: UInt32) -> Blocker? {
+    package func settlementRefusal(after settled: WindowID) -> Blocker? {
         if (try? centralBank())?.awaitsDifference == true {
             return Blocker(.settlementRefused, "the difference after the loss is not booked", do: "suanpan settle")
         }
         let lines = FileStore.read(settlementRefusalFile)?.split(separator: "\n") ?? []
-        guard let window = lines.first.flatMap({ UInt32($0) }), window > settled else { return nil }
+        guard let window = lines.first.flatMap({ UInt32($0) }), WindowID(window) > settled else { return nil }
         return Blocker(
             .settlementRefused, "window \(window) cannot be settled (\(lines.dropFirst().joined(separator: " ")))",
             do: "remove the cause; then suanpan settle")

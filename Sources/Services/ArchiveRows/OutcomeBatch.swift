@@ -5,14 +5,14 @@ import SuanpanWire
 /// Outcomes that wait to be written.
 package struct OutcomeBatch: Sendable {
     /// The CSV of each window, in chunks.
-    package private(set) var rows: [UInt32: [[UInt8]]] = [:]
+    package private(set) var rows: [WindowID: [[UInt8]]] = [:]
     package private(set) var count = 0
     /// The earliest ledger time.
     package private(set) var oldest: WallTime?
     /// Where the feed goes on after them.
     package var cursor: FeedCursor
     /// The feed has reported that outcomes may be missing, up to this window.
-    package var expiredThrough: UInt32?
+    package var expiredThrough: WindowID?
 
     package init(cursor: FeedCursor) { self.cursor = cursor }
 
@@ -20,7 +20,7 @@ package struct OutcomeBatch: Sendable {
         var rest = lines[...]
         while let first = rest.first?.decision {
             let run = rest.prefix { $0.decision.window == first.window }
-            rows[first.window.rawValue, default: []].add(OutcomeRows.csv(run))
+            rows[first.window, default: []].add(OutcomeRows.csv(run))
             oldest = min(oldest ?? first.ledgerTime, first.ledgerTime)
             rest.removeFirst(run.count)
         }

@@ -124,10 +124,10 @@ package final class CardFile: CardBook {
     package func resolve(_ id: TransactionID, reverses: Bool) throws {
         try transaction {
             guard var row = try row(id), row.state == .unresolved else {
-                throw StoreError("\(id) is not unresolved: --list shows the rows that are")
+                throw StoreError("\(id) is not unresolved: 'suanpan gateway card-link list' shows the rows that are")
             }
             guard !reverses || row.record.refund == nil else {
-                throw StoreError("\(id) is a refund: only --close ends it")
+                throw StoreError("\(id) is a refund: only 'close' ends it")
             }
             (row.state, row.due) = (reverses ? .reversing : .booked, .zero)
             try put(row)

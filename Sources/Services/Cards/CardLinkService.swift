@@ -5,6 +5,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanHTTP
 import SuanpanSQL
+import SuanpanService
 import SuanpanTLS
 import Synchronization
 
@@ -65,12 +66,16 @@ package final class CardLinkService: Sendable {
     ///
     /// - Parameter ready: is called when the link has signed on, or has waited for that in vain.
     package func run(admin: CardAddress, ready: @escaping @Sendable (CardAddress) -> Void) async throws {
-        let server = try await loop.submit { [self] in
-            NIOLoopBound(CardLinkStatus.server { self.state.withLock { $0.status } }, eventLoop: loop)
-        }.get()
-        let socket = try await admin.listen(on: loop) { try server.value.accept($0) }
-        defer { socket.close(promise: nil) }
-        let bound = CardAddress(host: admin.host, port: socket.localAddress?.port ?? admin.port)
+        let pages: [String: @Sendable () -> HTTPResponse] = [
+            "GET /healthz": { self.state.withLock { $0.status }.health },
+            "GET /metrics": { self.state.withLock { $0.status }.metrics },
+        ]
+        try await AdminServer.serve(pages, address: admin.host, port: admin.port) { port in
+            try await work(admin: CardAddress(host: admin.host, port: port), ready: ready)
+        }
+    }
+
+    private func work(admin bound: CardAddress, ready: @escaping @Sendable (CardAddress) -> Void) async throws {
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask { try await self.keepConnected() }
             group.addTask { try await self.keepTime() }

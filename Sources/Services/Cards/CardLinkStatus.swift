@@ -33,25 +33,14 @@ struct CardLinkStatus: Sendable {
         ]
     }
 
-    private var metrics: HTTPResponse {
+    var metrics: HTTPResponse {
         var page = MetricsText()
         page.add(Self.meters, of: self)
         return HTTPResponse(page.text, type: MetricsText.contentType)
     }
 
-    private var health: HTTPResponse {
+    var health: HTTPResponse {
         isSignedOn ? HTTPResponse("ok\n") : HTTPResponse("issuer: not signed on\n", status: .serviceUnavailable)
-    }
-
-    static func server(_ status: @escaping () -> CardLinkStatus) -> HTTPServer {
-        let routes = HTTPRoutes(["GET /healthz": \CardLinkStatus.health, "GET /metrics": \.metrics])
-        return HTTPServer(limits: HTTPLimits()) { request, connection in
-            do throws(HTTPError) {
-                connection.send(status()[keyPath: try routes.match(request.get()).route])
-            } catch {
-                connection.send(HTTPResponse(error, text: "\(error)\n"))
-            }
-        }
     }
 }
 

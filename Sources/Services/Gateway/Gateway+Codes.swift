@@ -4,6 +4,7 @@ import SuanpanClientCore
 import SuanpanCodes
 import SuanpanGatewayModel
 import SuanpanHTTP
+import SuanpanProducts
 
 extension Gateway {
     /// A payment to a merchant: the payer has scanned its QR code, or it has scanned the payer's.
@@ -11,29 +12,38 @@ extension Gateway {
     func submission(_ id: PaymentID, toMerchant order: PaymentOrder, with client: SuanpanClient, wait: Duration)
         async throws -> Submission
     {
-        let code = try order.code.map { try Self.code($0, amount: order.amount) }
-        if let code, code.currency != order.currency {
-            throw Problem(pointer: "#/currency", "the QR code says \(code.currency.letters)")
+        guard let code = try order.code.map(Self.code) else {
+            let shop = try await refusing(at: "#/merchant") { try await reader.payee(order.merchant ?? .zero) }
+            let record = shop.payment(
+                id.transaction, kind: .qrConsumerPresented, amount: order.amount, currency: order.currency.number,
+                from: 0)
+            return try order.submission(id, completing: record, key: key)
         }
-        let shop = try await merchant(
-            code?.merchant ?? order.merchant ?? .zero, at: code == nil ? "#/merchant" : "#/code")
-        var record = shop.payment(
-            id.transaction, kind: code == nil ? .qrConsumerPresented : .qrMerchantPresented, amount: order.amount,
-            currency: order.currency.number, from: 0)
-        record.reference = code?.reference ?? 0
-        // An invalid request must claim nothing.
-        let unclaimed = try order.submission(id, completing: record, bill: code?.bill, key: key)
-        return try await claim(code, for: unclaimed, with: client, wait: wait)
+        let claimed = try await refusing {
+            try await client.payment(
+                id.transaction, of: code, amount: order.amount, currency: order.currency, wait: wait
+            ) {
+                $0 = try order.submission(id, completing: $0, bill: code.bill, key: key).record
+            }
+        }
+        return try order.submission(id, completing: claimed.payment, bill: code.bill, key: key)
     }
 
-    /// Claims the bill of a code that is for one. Returns the submission with the claim's deadline.
-    func claim(_ code: MerchantCode?, for unclaimed: Submission, with client: SuanpanClient, wait: Duration)
-        async throws -> Submission
-    {
-        guard let bill = code?.bill(paidBy: unclaimed.record) else { return unclaimed }
+    /// Runs a step of a QR payment, and turns its refusals into problems.
+    ///
+    /// - Parameter pointer: the field that names the merchant.
+    func refusing<Value>(at pointer: String = "#/code", _ step: () async throws -> Value) async throws -> Value {
         do {
-            let claimed = try await client.claim(bill, for: unclaimed.record, timeout: min(wait, .seconds(2)))
-            return try Submission(claimed, unclaimed.message, key: key)
+            return try await step()
+        } catch let refusal as QRRefusal {
+            throw switch refusal {
+            case .unknownMerchant(let id): Problem(pointer: pointer, "the directory has no merchant \(id)")
+            case .inactiveMerchant(let shop): Problem(pointer: pointer, "merchant \(shop.id) is \(shop.status)")
+            case .amountMissing:
+                Problem(pointer: "#/amount", "this field is required, because the QR code has no amount")
+            case .otherAmount(let units, _): Problem(pointer: "#/amount", "the QR code says \(units) minor units")
+            case .otherCurrency(let code): Problem(pointer: "#/currency", "the QR code says \(code.letters)")
+            }
         } catch let refusal as BillRefusal {
             // The caller is no party of the other payment, so it does not get its id.
             switch refusal {
@@ -65,7 +75,7 @@ extension Gateway {
         }
         let code = try Self.code(call.body(Scan.self).code)
         // Anybody can print a code with any name. So name and city come from the directory.
-        let shop = try await merchant(code.merchant, at: "#/code")
+        let shop = try await refusing { try await reader.payee(code.merchant) }
         return HTTPResponse(
             json: Shop(
                 merchant: "\(shop.id)", name: shop.name, city: shop.city, currency: code.currency.letters,
@@ -73,22 +83,8 @@ extension Gateway {
                 day: code.day?.compactText))
     }
 
-    /// - Parameter amount: what the caller wants to pay.
     @inline(never)
-    static func code(_ text: String, amount: UInt64? = nil) throws -> MerchantCode {
-        let code: MerchantCode
-        do { code = try MerchantCode(text) } catch { throw Problem(pointer: "#/code", "\(error)") }
-        if let wanted = code.amount, wanted != amount ?? wanted {
-            throw Problem(pointer: "#/amount", "the QR code says \(wanted) minor units")
-        }
-        return code
-    }
-
-    func merchant(_ id: MerchantID, at pointer: String) async throws -> Merchant {
-        guard let shop = try await reader.merchant(id) else {
-            throw Problem(pointer: pointer, "the directory has no merchant \(id)")
-        }
-        guard shop.status == .active else { throw Problem(pointer: pointer, "merchant \(id) is \(shop.status)") }
-        return shop
+    static func code(_ text: String) throws -> MerchantCode {
+        do { return try MerchantCode(text) } catch { throw Problem(pointer: "#/code", "\(error)") }
     }
 }

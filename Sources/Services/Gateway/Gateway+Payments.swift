@@ -2,6 +2,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanGatewayModel
 import SuanpanHTTP
+import SuanpanProducts
 
 extension Gateway {
     /// `PUT /v1/payments/{id}`
@@ -52,24 +53,22 @@ extension Gateway {
     private func original(_ id: PaymentID, paidTo payee: ParticipantID, with client: SuanpanClient) async throws
         -> Instruction?
     {
-        var found: PaymentView?
         do {
-            found = try await payment(id, seenBy: [payee], with: [client])
-        } catch ClientError.outcomeUnknown(.expired) {
-            var line = try await finalLine(of: id.transaction, for: payee)
-            if line == nil {
+            return try await client.refundable(id.transaction) { line in
+                guard line.payment.creditor == payee else { return false }
+                return try await id.names(line.payment, message: views(of: [line])[0].message)
+            } archived: {
+                if let line = try await finalLine(of: id.transaction, for: payee) { return line }
                 try await awaitInbox(of: payee)
-                line = try await finalLine(of: id.transaction, for: payee)
+                if let line = try await finalLine(of: id.transaction, for: payee) { return line }
+                if try await inbox.mayLack(id.transaction.day, of: payee) { return nil }
+                throw RefundRefusal.notAccepted(nil)
             }
-            if line == nil, try await inbox.mayLack(id.transaction.day, of: payee) { return nil }
-            found = try await views(of: line.map { [$0] } ?? []).first { id.names($0.record, message: $0.message) }
-        } catch let problem as Problem where problem.code == .notFound {
-            found = nil
-        }
-        guard let found, found.status == .accepted, found.record.creditor == payee, found.record.amount > 0 else {
+        } catch RefundRefusal.isRefund {
+            throw Problem(pointer: "#/original", "a refund cannot be refunded: pay anew")
+        } catch is RefundRefusal {
             throw Problem(.notFound, pointer: "#/original", "no accepted payment with this id has paid \(payee)")
         }
-        return found.record
     }
 
     /// The final outcome of a payment, if the inbox of this party has it.
@@ -86,27 +85,19 @@ extension Gateway {
 
     /// Returns if this payment is the only one that replaces the failed one.
     private func note(_ failed: PaymentID, resumedBy submission: Submission, with client: SuanpanClient) async throws {
-        let successor = submission.record.id
-        // Without a new claim, another wallet could pay the bill too.
-        if !submission.record.paysBill, try await client.payment(failed.transaction)?.instruction?.paysBill == true {
-            throw Problem(pointer: "#/resumes", "this payment was for a bill: give its 'code' again")
+        do {
+            try await client.resume(failed.transaction, with: submission.record)
+        } catch let refusal as ResumptionRefusal {
+            let reason =
+                switch refusal {
+                case .needsClaim: "this payment was for a bill: give its 'code' again"
+                case .notFailed: "this payment has not failed: it is accepted, pending or unknown"
+                case .dayOver: "the business day of this payment is over: begin a new purchase"
+                case .replaced(let other):
+                    "\(other?.description ?? "another payment") has replaced it already: look at that one"
+                }
+            throw Problem(pointer: "#/resumes", reason)
         }
-        let reason: String
-        switch try await client.submit([.note(failed.transaction, resumedBy: successor)])[0].result {
-        case .decided(let decision) where decision.outcome == .noted: return
-        case .decided(let decision) where decision.outcome == .notFailed || decision.outcome == .dayNotOpen:
-            reason = "this payment has not failed: it is accepted, pending or unknown"
-        case .decided, .expired:
-            // An earlier try may have come in time. Then this one only repeats it.
-            if try await client.payment(successor) != nil { return }
-            reason = "the business day of this payment is over: begin a new purchase"
-        case .conflict:
-            let other = try await client.payment(failed.transaction.note)?.instruction?.resumption?.successor
-            reason = "\(other.map { "\($0)" } ?? "another payment") has replaced it already: look at that one"
-        case .refused(let code): throw ClientError.refused(Refusal(code))
-        case .unknown: throw ClientError.outcomeUnknown(.noReply(""))
-        }
-        throw Problem(pointer: "#/resumes", reason)
     }
 
     /// `GET /v1/payments/{id}`

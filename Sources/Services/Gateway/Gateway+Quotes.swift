@@ -3,6 +3,7 @@ import SuanpanClient
 import SuanpanFX
 import SuanpanGatewayModel
 import SuanpanHTTP
+import SuanpanProducts
 import SuanpanText
 
 /// The routes of a foreign wallet: it scans a merchant's QR code, requests a quote, and pays its price.
@@ -24,11 +25,9 @@ extension Gateway {
             let bill: String?
         }
         let (wallet, request) = (try call.participant(call.query("participant")), try call.body(Request.self))
-        let code = try Self.code(request.code, amount: request.amount)
-        guard let amount = code.amount ?? request.amount else {
-            throw Problem(pointer: "#/amount", "this field is required, because the QR code has no amount")
-        }
-        let shop = try await merchant(code.merchant, at: "#/code")
+        let code = try Self.code(request.code)
+        let amount = try await refusing { try code.amount(entered: request.amount) }
+        let shop = try await refusing { try await reader.payee(code.merchant) }
         let (currency, now) = (try await call.member(wallet).client.position(of: wallet).currency, Clocks.wall())
         let quote = try Self.quote(amount, from: currency, to: code.currency.number, rates(at: now), at: now)
         return HTTPResponse(
@@ -44,13 +43,14 @@ extension Gateway {
         let (id, wait) = (try call.id(), try call.wait())
         let (client, end) = (try call.member(id.transaction.instructing).client, ContinuousClock.now + wait)
         let order = try call.body(WalletOrder.self)
-        let code = try Self.code(order.code, amount: order.amount)
+        let code = try Self.code(order.code)
+        _ = try await refusing { try code.amount(entered: order.amount) }
         let (from, to) = (order.priceCurrency.number, code.currency.number)
         guard let source = try await provider(of: from), let destination = try await provider(of: to) else {
             throw Problem(QuoteError.noRate(from: from, to: to))
         }
         let unclaimed = try await order.submission(
-            id, paying: merchant(code.merchant, at: "#/code"), in: code.currency, bill: code.bill,
+            id, paying: refusing { try await reader.payee(code.merchant) }, in: code.currency, bill: code.bill,
             through: (source, destination), key: key)
         // The provider decides, by ledger time. This check only tells the reason, and keeps the id and the bill free.
         // A retry gets its old outcome, however old its quote is.
@@ -61,7 +61,8 @@ extension Gateway {
         {
             throw Problem(refusal)
         }
-        let submission = try await claim(code, for: unclaimed, with: client, wait: wait)
+        let claimed = try await refusing { try await client.claimBill(of: code, for: unclaimed.record, wait: wait) }
+        let submission = try Submission(claimed, unclaimed.message, key: key)
         return try await response(for: submit([submission], wait: wait)[0].get(), until: end)
     }
 

@@ -4,6 +4,7 @@ import SuanpanClient
 import SuanpanGatewayModel
 import SuanpanGatewayStore
 import SuanpanHTTP
+import SuanpanProducts
 import SuanpanWire
 
 /// What moves a participant's funds in a closed window. The sums of its payments equal the closed report, or after a
@@ -86,13 +87,6 @@ struct BookedLines: Sendable {
     }
 }
 
-extension SettlementRow {
-    fileprivate mutating func add(_ amount: UInt64, isCredit: Bool) {
-        if isCredit { credits += UInt128(amount) } else { debits += UInt128(amount) }
-        if isCredit { creditCount += 1 } else { debitCount += 1 }
-    }
-}
-
 extension Gateway {
     /// `GET /v1/statements/{participant}/{window}`
     func statement(_ call: Call, format: String) async throws -> HTTPResponse {
@@ -120,23 +114,28 @@ extension Gateway {
         let (rows, isKept) = try await report(of: participant, window: window)
         var report = rows[0]
         if report.currency == 0 {
-            report.currency = try await client(of: participant).position(of: participant).currency
+            report.currency = try await self.client(of: participant).position(of: participant).currency
         }
         guard let currency = CurrencyCode(number: report.currency) else {
             throw Problem(.notFound, "the cluster does not know participant \(participant)")
         }
         // No report has the deposits. So equal sums do not show that the inbox has the whole window.
         if !isKept { try await awaitInbox(of: participant) }
-        // The lines have neither.
-        report.currency = 0
-        report.due = 0
         var sums = try await sums(of: participant, in: window)
-        if isKept, sums.payments != report {
+        if isKept, !sums.payments.hasPayments(of: report) {
             try await awaitInbox(of: participant)
             sums = try await self.sums(of: participant, in: window)
         }
-        if sums.payments != report, try await !isCorrected(report.net - sums.payments.net, of: participant, in: window)
-        {
+        let client = try client(of: participant)
+        let isComplete = try await client.isStatementComplete(sums.payments, report: report, in: window) { other in
+            do {
+                let report = try await self.report(of: participant, window: other).rows[0]
+                return try await report.net - self.sums(of: participant, in: other).payments.net
+            } catch let problem as Problem where problem.code == .expired {
+                return nil
+            }
+        }
+        guard isComplete else {
             if try await inbox.coverage(of: [participant]).hasGaps {
                 throw Problem(.expired, "this gateway no longer has all payments of window \(window)")
             }
@@ -173,30 +172,6 @@ extension Gateway {
         var lines = BookedLines(of: participant, in: window, from: inbox)
         while try await lines.next() != nil {}
         return lines.sums
-    }
-
-    /// After a loss, one report may have a lost credit, and another one its correction. Returns whether the windows
-    /// around this one make up for what its report has more than its payments.
-    private func isCorrected(_ excess: Int128, of participant: ParticipantID, in window: WindowID) async throws -> Bool
-    {
-        let statuses = try await members[participant]?.client.windowStatuses() ?? []
-        let (own, last) = (Int(window.rawValue), Int(statuses.compactMap(\.reply?.epochWindow).max()?.rawValue ?? 0))
-        guard own <= last else { return false }
-        // The running sums of the windows before it, and of those after it.
-        var sides: [[Int128]] = [[excess], [0]]
-        func addsUp() -> Bool { sides[0].contains { sides[1].contains(-$0) } }
-        for distance in 1..<Limits.windowsAfterLoss {
-            for (side, other) in [own - distance, own + distance].enumerated() where (1...last).contains(other) {
-                if addsUp() { return true }
-                let other = WindowID(UInt32(other))
-                do {
-                    let report = try await report(of: participant, window: other).rows[0]
-                    let paid = try await sums(of: participant, in: other).payments
-                    sides[side].append(sides[side].last! + report.net - paid.net)
-                } catch let problem as Problem where problem.code == .expired {}
-            }
-        }
-        return addsUp()
     }
 }
 

@@ -172,7 +172,6 @@ package struct RefundOrder: Sendable {
             let advice = "nobody here keeps the day of the original: find it in your own books, and set this to true"
             return isConfirmed ? nil : Problem(.originalUnverified, pointer: "#/confirmUnverified", advice)
         }
-        if known.kind == .refund { return Problem(pointer: "#/original", "a refund cannot be refunded: pay anew") }
         if known.currency != currency.number {
             return Problem(pointer: "#/currency", "the original has another currency")
         }

@@ -3,6 +3,7 @@ import Glibc
 import NIOCore
 import SuanpanClearingModel
 import SuanpanEngine
+import SuanpanFiles
 import SuanpanService
 import SuanpanTLS
 import SuanpanWire
@@ -93,7 +94,7 @@ extension NodeConfiguration {
                 default: own + [certificates.authority, certificates.revoked].compactMap { $0 }
                 }
             let names = files.joined(separator: ", ")
-            let remedy = ". Check the clock, or renew it: suanpan cluster certificates --renew node-\(node)"
+            let remedy = ". Check the clock, or renew it: suanpan cluster certificates renew node-\(node)"
             throw NodeFailure(
                 isConfiguration: !error.mayPass, description: "\(names): \(error)" + (error.mayPass ? remedy : ""))
         }
@@ -118,14 +119,10 @@ extension NodeConfiguration {
         guard let lists = credentials.revokedPEM, (try? Trust(credentials))?.revokesAny == true,
             (try? Self.bytes(keptRevocations)) != lists
         else { return }
-        let temporary = keptRevocations + ".new"
-        let file = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-        let folder = open(dataDirectory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        defer { for descriptor in [file, folder] where descriptor >= 0 { Glibc.close(descriptor) } }
-        guard file >= 0, Glibc.write(file, lists, lists.count) == lists.count, fsync(file) == 0,
-            rename(temporary, keptRevocations) == 0, fsync(folder) == 0
-        else {
-            return log.write(.revocationsNotSaved, ["file": "\(keptRevocations)", "error": "\(errorText(errno))"])
+        do {
+            try FileStore.replace(keptRevocations, with: lists, mode: 0o600)
+        } catch {
+            log.write(.revocationsNotSaved, ["file": "\(keptRevocations)", "error": "\(error)"])
         }
     }
 

@@ -1,60 +1,77 @@
 import Glibc
-import SuanpanClearingModel
 
-/// Why a command on a local cluster failed. The text says what the user can do next.
-package enum LaunchError: Error, Codable, Sendable, CustomStringConvertible {
-    /// The workspace contains no cluster (exit code 69).
-    case noCluster(workspace: String)
-    /// The command needs a running cluster, and the cluster does not run (exit code 69).
-    case notRunning(workspace: String)
-    /// Another command has stopped the cluster that this one supervises.
-    case takenOver(workspace: String)
-    /// A file is wrong, or the flags contradict the existing cluster (exit code 78).
-    case configuration(String)
-    /// A target or flag is not possible (exit code 64).
-    case usage(String)
-    case file(path: String, action: String, code: Int32)
-    /// One error for each node.
-    case several([LaunchError])
-    /// Something did not happen in time.
-    case timeout(waitingFor: String, Duration, state: String)
-    case failed(String)
-    /// The user stopped the command (exit code 130).
-    case interrupted
-
-    package var description: String {
-        switch self {
-        case .noCluster(let workspace):
-            "there is no cluster in \(workspace): 'suanpan cluster up\(Self.flag(workspace))' makes one. "
-                + "'suanpan cluster list' shows the clusters of this machine, and --dir names one"
-        case .notRunning(let workspace):
-            "the cluster in \(workspace) does not run: start it with 'suanpan cluster up\(Self.flag(workspace))'"
-        case .takenOver(let workspace): "another command has stopped the cluster in \(workspace)"
-        case .configuration(let text), .usage(let text), .failed(let text): text
-        case .file(let path, let action, let code): "cannot \(action) \(path): \(String(cString: strerror(code)))"
-        case .several(let errors): errors.map(\.description).joined(separator: "\n")
-        case .interrupted: "interrupted"
-        case .timeout(let what, let time, let state):
-            "timed out after \(time.components.seconds) s waiting for \(what): \(state)"
-        }
+/// Why a tool has failed: a code for scripts and tests, and a message that tells people what is wrong and what to do.
+///
+/// The message suggests commands without `--dir`. `String.naming(workspace:)` adds it when the message is shown.
+package struct Failure: Error, Hashable, Codable, Sendable, CustomStringConvertible {
+    /// docs/reference/failures.md explains each code.
+    package enum Code: String, Codable, CaseIterable, Sendable {
+        // Any command.
+        case usage, configuration, file, notDurable, invalidFile, timeout, interrupted, unexpected
+        // Processes and nodes.
+        case noCluster, notRunning, alreadyRunning, takenOver, processFailed, portInUse, nodesElsewhere
+        case nodeUnreachable, nodeRefused, noSuchTarget, faultsDisabled, certificate
+        // The cluster and its directory.
+        case unavailable, refused, alreadyFounded, notConfirmed, wouldLoseData, recoveryRefused, mapChangeRefused
+        case unknownParticipant, notFound, notAllowed
+        // Payments.
+        case outcomeUnknown, idConflict, notResumable, billRefused, invalidQRCode, notRefundable, expired
+        // Settlement.
+        case transferRefused, windowOpen, notSettled, centralBankRefused, oldEpoch, forked, booksDiffer
+        // Backups, oversight and experiments.
+        case backup, archive, query, experiment
     }
 
+    package let code: Code
+    package let message: String
+    /// The `errno`, if a system call has failed.
+    package private(set) var systemError: Int32?
+
+    package init(_ code: Code, _ message: String) {
+        self.code = code
+        self.message = message
+    }
+
+    package var description: String { message }
+
+    /// The exit code of a command that ends with this failure.
+    package var exitCode: Int32 {
+        switch code {
+        case .usage: ExitStatus.usage
+        case .configuration, .faultsDisabled: ExitStatus.configuration
+        case .noCluster, .notRunning: ExitStatus.noCluster
+        case .outcomeUnknown, .notDurable: ExitStatus.unknown
+        case .interrupted: ExitStatus.interrupted
+        default: ExitStatus.failed
+        }
+    }
+}
+
+extension Failure {
+    package static let interrupted = Failure(.interrupted, "interrupted")
+
+    package static func usage(_ message: String) -> Failure { Failure(.usage, message) }
+
+    package static func configuration(_ message: String) -> Failure { Failure(.configuration, message) }
+
     /// Runs work that fails only if a file or a flag is wrong.
-    static func configuring<Value>(_ work: () throws -> Value) throws(LaunchError) -> Value {
+    package static func configuring<Value>(_ work: () throws -> Value) throws(Failure) -> Value {
         do { return try work() } catch { throw .configuration("\(error)") }
     }
 
-    private static func flag(_ workspace: String) -> String { Workspace(path: workspace).flag }
+    package static func file(path: String, action: String, code: Int32) -> Failure {
+        var failure = Failure(.file, "cannot \(action) \(path): \(String(cString: strerror(code)))")
+        failure.systemError = code
+        return failure
+    }
 
-    /// The exit code of a command that ends with this error.
-    package var exitCode: Int32 {
-        switch self {
-        case .noCluster, .notRunning: 69
-        case .configuration: 78
-        case .usage: 64
-        case .interrupted: 130
-        case .several(let errors): errors.map(\.exitCode).max() ?? 1
-        default: 1
-        }
+    package static func timeout(waitingFor what: String, _ time: Duration, state: String) -> Failure {
+        Failure(.timeout, "timed out after \(time.components.seconds) s waiting for \(what): \(state)")
+    }
+
+    /// All the messages, with the code of the failure that has the highest exit code.
+    package static func several(_ failures: [Failure]) -> Failure {
+        let code = failures.max { $0.exitCode < $1.exitCode }?.code ?? .unexpected
+        return Failure(code, failures.map(\.message).joined(separator: "\n"))
     }
 }

@@ -6,7 +6,34 @@ import Synchronization
 /// words.
 package enum Terminal {
     package static func out(_ text: String) { write(fitted(text, to: STDOUT_FILENO), to: STDOUT_FILENO) }
-    package static func note(_ text: String) { write(fitted(text, to: STDERR_FILENO), to: STDERR_FILENO) }
+
+    /// Like `out`, for sentences that may suggest commands. Data such as CSV must not pass through here.
+    package static func say(_ text: String) { out(text.naming(workspace: workspace)) }
+
+    package static func note(_ text: String) {
+        write(fitted(text.naming(workspace: workspace), to: STDERR_FILENO), to: STDERR_FILENO)
+    }
+
+    /// The path of the workspace on which this process works, for suggested commands; `nil` for the default one.
+    package static var workspace: String? {
+        get { workspacePath.withLock { $0 } }
+        set { workspacePath.withLock { $0 = newValue } }
+    }
+
+    private static let workspacePath = Mutex<String?>(nil)
+
+    /// Writes a failure to standard error. The JSON also lists the suggested commands, as `next`.
+    package static func report(_ failure: Failure, asJSON: Bool = false) {
+        struct Report: Encodable {
+            let code: Failure.Code
+            let message: String
+            let next: [String]
+        }
+        guard asJSON else { return note("suanpan: [\(failure.code)] \(failure)") }
+        let message = failure.message.naming(workspace: workspace)
+        let report = Report(code: failure.code, message: message, next: message.suggestedCommands.map(String.init))
+        write(JSON.text(report), to: STDERR_FILENO)
+    }
 
     /// Writes whole lines, all at once. JSON stays as it is on a terminal too.
     package static func out(lines: [UInt8]) {

@@ -17,7 +17,7 @@ extension Fault {
     /// The nodes that a fixed fault names, each once.
     ///
     /// - Parameter all: the nodes of the cluster.
-    package func fixedNodes(of all: [UInt32]) -> [UInt32] {
+    package func fixedNodes(of all: [NodeID]) -> [NodeID] {
         switch scope {
         case .nodes(let target), .links(.around(let target)), .links(.clients(let target)):
             all.filter(target.numbers.contains)
@@ -33,10 +33,10 @@ extension Target {
     fileprivate var isChoice: Bool { if case .follower = self { true } else { self == .random } }
 
     /// The nodes of a fixed target.
-    fileprivate var numbers: [UInt32] {
+    fileprivate var numbers: [NodeID] {
         switch self {
-        case .node(let node): [node.rawValue]
-        case .list(let nodes): nodes.map(\.rawValue)
+        case .node(let node): [node]
+        case .list(let nodes): nodes
         case .all, .site, .leader, .follower, .busiest, .random: []
         }
     }

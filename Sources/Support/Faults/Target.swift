@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 
 /// The nodes that a command or a fault means. The cluster decides which nodes these are at the moment
-/// (`LocalCluster`, `Target.nodes`).
+/// (`Supervisor`, `Target.nodes`).
 package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
     case node(NodeID)
     /// Several nodes, in this order.

@@ -1,8 +1,9 @@
 import FoundationEssentials
 import Glibc
+import SuanpanCommandSupport
 import SystemPackage
 
-/// Reads and writes small files of the cluster's directory as a whole.
+/// Reads and writes small files as a whole.
 package enum FileStore {
     /// The file's text; `nil` if it cannot be read.
     package static func read(_ path: String) -> String? {
@@ -10,7 +11,7 @@ package enum FileStore {
     }
 
     /// All bytes of a file, or of a pipe. More than 1 GiB is an error, because a device may have no end.
-    package static func bytes(_ path: String) throws(LaunchError) -> [UInt8] {
+    package static func bytes(_ path: String) throws(Failure) -> [UInt8] {
         try withFile(path, O_RDONLY, to: "read") { file in
             var bytes: [UInt8] = []
             var buffer = [UInt8](repeating: 0, count: 64 << 10)
@@ -24,17 +25,17 @@ package enum FileStore {
     }
 
     /// Like `bytes`; `nil` = there is no such file.
-    static func bytesIfPresent(_ path: String) throws(LaunchError) -> [UInt8]? {
+    package static func bytesIfPresent(_ path: String) throws(Failure) -> [UInt8]? {
         do {
             return try bytes(path)
         } catch {
-            guard case .file(_, _, let code) = error, code == ENOENT || code == ENOTDIR else { throw error }
+            guard error.systemError == ENOENT || error.systemError == ENOTDIR else { throw error }
             return nil
         }
     }
 
     /// The last lines of a log, for an error. Those before the offset are left out.
-    static func lastLines(of path: String, after offset: Int) -> [Substring] {
+    package static func lastLines(of path: String, after offset: Int) -> [Substring] {
         let end = try? withFile(path, O_RDONLY, to: "read") { file in
             let size = Int(try file.seek(offset: 0, from: .end))
             return bytes(of: file.rawValue, from: max(offset, size - 16_384), to: size)
@@ -43,7 +44,7 @@ package enum FileStore {
     }
 
     /// A part of an open file. It is shorter if the file is, or if the rest cannot be read.
-    static func bytes(of descriptor: Int32, from start: Int, to end: Int) -> [UInt8] {
+    package static func bytes(of descriptor: Int32, from start: Int, to end: Int) -> [UInt8] {
         var buffer = [UInt8](repeating: 0, count: max(end - start, 0))
         let count = pread(descriptor, &buffer, buffer.count, start)
         return Array(buffer.prefix(max(count, 0)))
@@ -51,43 +52,58 @@ package enum FileStore {
 
     /// Replaces a file in one step. Readers see either the whole old text or the whole new text. The new text stays,
     /// also if the machine loses its power.
-    package static func replace(_ path: String, with text: String, mode: mode_t = 0o644) throws(LaunchError) {
+    package static func replace(_ path: String, with text: String, mode: mode_t = 0o644) throws(Failure) {
         try replace(path, with: Array(text.utf8), mode: mode)
     }
 
-    static func replace(_ path: String, with content: [UInt8], mode: mode_t = 0o644) throws(LaunchError) {
+    package static func replace(_ path: String, with content: [UInt8], mode: mode_t = 0o644) throws(Failure) {
         let temporary = "\(path).\(getpid()).tmp"
-        try write(temporary, content, flags: O_TRUNC, mode: mode)
-        try move(temporary, to: path)
-        try? sync(directory: FilePath(path).removingLastComponent().appending(".").string)
+        do throws(Failure) {
+            try write(content, to: temporary, mode: mode)
+            try publish([(temporary, path)])
+        } catch {
+            unlink(temporary)
+            throw error
+        }
     }
 
-    /// Creates a file, and syncs it. Leaves no file that is half written.
-    static func write(_ path: String, _ content: [UInt8], flags: Int32, mode: mode_t) throws(LaunchError) {
-        try withFile(path, O_WRONLY | O_CREAT | flags, mode: mode, to: "write") { file in
+    /// Writes a file in place, and does not sync it.
+    package static func write(_ content: [UInt8], to path: String, mode: mode_t) throws(Failure) {
+        try withFile(path, O_WRONLY | O_CREAT | O_TRUNC, mode: mode, to: "write") { _ = try $0.writeAll(content) }
+    }
+
+    /// Gives finished files their final names, durably: syncs each file, renames it, and then syncs the folders.
+    ///
+    /// - Throws: `notDurable` if the files have their new names, but a power loss could undo that.
+    package static func publish(_ files: [(from: String, to: String)]) throws(Failure) {
+        for file in files {
+            try sync(file.from)
+            try move(file.from, to: file.to)
+        }
+        for folder in Set(files.map { FilePath($0.to).removingLastComponent().string }) {
             do {
-                try file.writeAll(content)
-                guard fsync(file.rawValue) == 0 else { throw Errno(rawValue: errno) }
+                try sync(folder.isEmpty ? "." : folder)
             } catch {
-                unlink(path)
-                throw error
+                throw Failure(
+                    .notDurable, "the change is made, but may not survive a power loss. Check the disk: \(error)")
             }
         }
     }
 
-    static func sync(directory: String) throws(LaunchError) {
-        try withFile(directory, O_RDONLY | O_DIRECTORY, to: "sync") {
+    /// Syncs a file or a folder to its disk.
+    package static func sync(_ path: String) throws(Failure) {
+        try withFile(path, O_RDONLY, to: "sync") {
             guard fsync($0.rawValue) == 0 else { throw Errno(rawValue: errno) }
         }
     }
 
-    static func move(_ path: String, to new: String) throws(LaunchError) {
+    package static func move(_ path: String, to new: String) throws(Failure) {
         guard rename(path, new) == 0 else { throw .file(path: new, action: "move \(path) to", code: errno) }
     }
 
     private static func withFile<Value>(
         _ path: String, _ flags: Int32, mode: mode_t = 0, to action: String, _ body: (FileDescriptor) throws -> Value
-    ) throws(LaunchError) -> Value {
+    ) throws(Failure) -> Value {
         let file = FileDescriptor(rawValue: open(path, flags | O_CLOEXEC, mode))
         guard file.rawValue >= 0 else { throw .file(path: path, action: action, code: errno) }
         do {
@@ -98,7 +114,7 @@ package enum FileStore {
     }
 
     /// Makes a directory and its missing parent directories. An existing directory is not an error.
-    package static func makeDirectory(_ path: String, mode: mode_t = 0o755) throws(LaunchError) {
+    package static func makeDirectory(_ path: String, mode: mode_t = 0o755) throws(Failure) {
         var isMade = mkdir(path, mode) == 0
         if !isMade, errno == ENOENT, let slash = path.lastIndex(of: "/"), slash > path.startIndex {
             try makeDirectory(String(path[..<slash]), mode: mode)
@@ -113,7 +129,7 @@ package enum FileStore {
     }
 
     /// Removes a file, or a directory with everything in it. Removes a link itself, never the file behind the link.
-    package static func removeAll(_ path: String) throws(LaunchError) {
+    package static func removeAll(_ path: String) throws(Failure) {
         var status = stat()
         guard lstat(path, &status) == 0 else { return }
         if status.st_mode & S_IFMT == S_IFDIR {
@@ -137,7 +153,7 @@ package enum FileStore {
     }
 
     /// Whether somebody holds the file's exclusive lock.
-    static func isLocked(_ path: String) -> Bool {
+    package static func isLocked(_ path: String) -> Bool {
         let lock = open(path, O_RDONLY | O_CLOEXEC)
         guard lock >= 0 else { return false }
         defer { close(lock) }

@@ -1,7 +1,8 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanExperiments
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanWorkspace
 import Testing
 
 @Suite("The benchmark's cases")
@@ -83,7 +84,7 @@ struct CaseTests {
         try #require(FileSystem.find("/home/x", mounts: mounts)).check("/x")
         for type in ["tmpfs", "ramfs"] {
             let memory = try #require(FileSystem.find("/x", mounts: "none / \(type) rw"))
-            let refusal = #expect(throws: LaunchError.self) { try memory.check("/x") }
+            let refusal = #expect(throws: Failure.self) { try memory.check("/x") }
             #expect(refusal?.exitCode == 78 && "\(refusal, default: "")".contains("--dir"))
         }
         #expect(FileSystem.of("/proc")?.type == "proc")

@@ -2,6 +2,7 @@ import SuanpanAudit
 import SuanpanExperiments
 import SuanpanTestKit
 import SuanpanWorkload
+import SuanpanWorkspace
 import Testing
 
 @Suite("The benchmark's figures")
@@ -60,13 +61,6 @@ struct ResultTests {
         #expect(lines.count > 8 && lines.allSatisfy { $0.count <= 80 }, "\(lines)")
         #expect(Self.words(run).contains("measured for 2.0 s only") && Self.words(run).contains("the bottleneck"))
         #expect(!Self.words(Self.run()).contains("only"))
-    }
-
-    @Test func thePageHasARowForEachCase() {
-        let html = BenchPage.html([Self.run(), Self.run("lone")])
-        #expect(PageTags.problems(ofReport: html) == [])
-        #expect(html.contains("2 of 2 cases are valid") && html.contains("median 2 ms"))
-        #expect(html.contains("<td>lone</td><td><span class='good'>✓ valid</span></td><td>50,000</td>"))
     }
 
     @Test func notifications() {

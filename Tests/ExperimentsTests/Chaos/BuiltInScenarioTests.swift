@@ -1,6 +1,7 @@
 import SuanpanExperiments
 import SuanpanFaults
 import SuanpanWorkload
+import SuanpanWorkspace
 import Testing
 
 struct BuiltInScenarioTests {

@@ -1,6 +1,8 @@
 import SuanpanAudit
+import SuanpanClearingModel
 import SuanpanExperiments
 import SuanpanFaults
+import SuanpanToolTestKit
 import SuanpanWorkload
 
 /// Runs to evaluate. In each tenth of a second 2,000 payments are due, and all are quick. Tests change the rest.
@@ -11,7 +13,7 @@ enum EvaluationSample {
         var run = RunRecord(
             Scenario(name: "leader-lost"),
             nodes: [UInt32](1...6).map { id in
-                RunRecord.Node(id: id, city: ["Beijing", "Shanghai", "Shenzhen"][Int(id) % 3])
+                RunRecord.Node(id: NodeID(id), city: ["Beijing", "Shanghai", "Shenzhen"][Int(id) % 3])
             },
             shards: 12)
         run.command = "suanpan chaos run leader-lost.yaml"
@@ -42,7 +44,9 @@ enum EvaluationSample {
     /// - Parameter milliseconds: of shards 1, 2, 3 … `nil` = until the load ends.
     static func outages(_ milliseconds: [Double?], at begin: Double = 5) -> [Outage] {
         zip(1..., milliseconds).map { shard, length in
-            Outage(shard: shard, begin: begin, end: length.map { begin + $0 / 1_000 } ?? 15, isOver: length != nil)
+            Outage(
+                shard: ShardID(shard), begin: begin, end: length.map { begin + $0 / 1_000 } ?? 15, isOver: length != nil
+            )
         }
     }
 

@@ -1,4 +1,5 @@
 import SuanpanAudit
+import SuanpanClearingModel
 import SuanpanExperiments
 import SuanpanFaults
 import Testing
@@ -55,7 +56,7 @@ struct EvaluationVerdictTests {
             evaluated { ($0.load.acceptedInTime, $0.feeds) = (100, .init(lines: lines, p50Ms: 1, p99Ms: 1)) }.verdict
         }
         #expect(notified(100) == .valid && notified(99) == .failed)
-        func settled(_ count: UInt32) -> Verdict {
+        func settled(_ count: WindowID) -> Verdict {
             evaluated { ($0.scenario.windows, $0.windows) = (2, .init(seconds: 20, settled: count, open: 11)) }.verdict
         }
         #expect(settled(8) == .valid && settled(7) == .failed)

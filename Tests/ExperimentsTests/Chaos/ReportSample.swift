@@ -1,4 +1,5 @@
 import SuanpanAudit
+import SuanpanClearingModel
 import SuanpanExperiments
 import SuanpanFaults
 import SuanpanWorkload
@@ -28,7 +29,7 @@ struct ReportSample {
             Scenario(name: "city-lost-at-peak\(outside)", about: "A city loses its power at the peak.\(outside)"),
             nodes: (0..<nodes).map { node in
                 let city = ["Beijing", "Shanghai", "Shenzhen"][node % 3]
-                return RunRecord.Node(id: UInt32(node + 1), city: city + outside)
+                return RunRecord.Node(id: NodeID(UInt32(node + 1)), city: city + outside)
             },
             shards: shards)
         (record.scenario.seed, record.started, record.scenario.load.rate) = (7, 1_797_624_311_177, rate)
@@ -56,13 +57,13 @@ struct ReportSample {
         let kind = Fault.Kind.allCases[number % Fault.Kind.allCases.count]
         var fault = RunRecord.Fault(
             number: number + 1, kind: kind, text: "\(kind.rawValue) of node \(victim)\(outside)",
-            mechanism: "signal\(outside)", nodes: [victim], begin: begin)
+            mechanism: "signal\(outside)", nodes: [NodeID(victim)], begin: begin)
         fault.end = end
         fault.caughtUp = end + 0.5
         fault.evidence = ["process gone\(outside)"]
         for shard in 0..<shards where hitsAllShards || cluster.leaders[shard] == victim {
             let outage = Double(40 + (number * 137 + shard * 31) % 700)
-            record.outages.append(Outage(shard: UInt16(shard + 1), begin: begin, end: begin + outage / 1_000))
+            record.outages.append(Outage(shard: ShardID(UInt16(shard + 1)), begin: begin, end: begin + outage / 1_000))
             interrupt(shard, at: begin, milliseconds: outage, &record, &cluster)
         }
         record.faults.append(fault)
@@ -73,7 +74,7 @@ struct ReportSample {
         for line in 0..<nodes * 10 {
             record.logs.append(
                 RunRecord.LogLine(
-                    time: begin + Double(line) * 0.01, node: UInt32(line % nodes + 1),
+                    time: begin + Double(line) * 0.01, node: NodeID(UInt32(line % nodes + 1)),
                     text: "2026-12-18T20:05:11.177Z INFO event=leader_elected shard=2 term=7\(outside)"))
         }
     }
@@ -81,14 +82,14 @@ struct ReportSample {
     private func addState(
         _ value: String, of node: Int, from begin: Double, to end: Double, _ record: inout RunRecord
     ) {
-        record.nodeSpans.append(RunRecord.Span(of: UInt32(node + 1), value: value, begin: begin, end: end))
+        record.nodeSpans.append(RunRecord.Span(of: NodeID(UInt32(node + 1)), value: value, begin: begin, end: end))
     }
 
     /// A shard accepts nothing for this time. Then it accepts all that has waited, and has another leader.
     private func interrupt(
         _ shard: Int, at begin: Double, milliseconds: Double, _ record: inout RunRecord, _ cluster: inout Cluster
     ) {
-        let id = UInt32(shard + 1)
+        let id = ShardID(UInt16(shard + 1))
         let end = begin + milliseconds / 1_000
         let leader = cluster.leaders[shard]
         record.leaderSpans.append(
@@ -108,7 +109,7 @@ struct ReportSample {
         for shard in 0..<shards {
             record.leaderSpans.append(
                 RunRecord.Span(
-                    of: UInt32(shard + 1), value: "\(cluster.leaders[shard])", begin: cluster.ledSince[shard],
+                    of: ShardID(UInt16(shard + 1)), value: "\(cluster.leaders[shard])", begin: cluster.ledSince[shard],
                     end: length))
         }
         for position in 0..<seconds * 10 {

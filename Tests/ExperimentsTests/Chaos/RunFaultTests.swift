@@ -5,7 +5,7 @@ import Testing
 
 /// Which nodes a fault means, and what a run notes about them.
 struct RunFaultTests {
-    private let all: [UInt32] = [1, 2, 3, 4, 5, 6]
+    private let all: [NodeID] = [1, 2, 3, 4, 5, 6]
 
     private func target(_ text: String) throws -> Target { try #require(Target(text)) }
 
@@ -25,14 +25,14 @@ struct RunFaultTests {
     }
 
     @Test func samplesBecomeSpans() {
-        var spans = RunSpans()
+        var spans = RunSpans<NodeID>()
         for (time, value) in [(0.0, "up"), (0.1, "up"), (0.2, "down"), (0.3, "down"), (0.4, "up")] {
             spans.see(2, value, at: time)
             spans.see(1, "up", at: time)
         }
         #expect(
             spans.all == [
-                RunRecord.Span(of: 1, value: "up", begin: 0, end: 0.4),
+                RunRecord.Span<NodeID>(of: 1, value: "up", begin: 0, end: 0.4),
                 RunRecord.Span(of: 2, value: "up", begin: 0, end: 0.2),
                 RunRecord.Span(of: 2, value: "down", begin: 0.2, end: 0.4),
                 RunRecord.Span(of: 2, value: "up", begin: 0.4, end: 0.4),

@@ -1,6 +1,7 @@
 import SuanpanExperiments
 import SuanpanFaults
 import SuanpanWorkload
+import SuanpanWorkspace
 import Testing
 
 /// Runs in which every payment is safe, and the payers have suffered all the same. The figures are from real runs.

@@ -79,19 +79,19 @@ grow() {
     suanpan cluster rebalance --dry-run >/dev/null
     members=$(jq '.nodes[].id' "$SUANPAN_DIR/cluster.json")
     new=$(seq "$NODES" | grep -vxF "$members" || true)
-    add() {
-        suanpan cluster add-node --id "$1" --address "$(address "$1"):7401" --city "$(zone "$1")" \
-            --data-centre "$(zone "$1")" --no-rebalance "${@:2}"
+    for_node() {
+        suanpan cluster "$2" --id "$1" --address "$(address "$1"):7401" --city "$(zone "$1")" \
+            --data-centre "$(zone "$1")" --no-rebalance
     }
     for node in $new; do
         [ -z "$(api GET "$core/secrets/$RELEASE-node-$node")" ] || continue
         ! has_own_secrets || fail "the Secret $RELEASE-node-$node is missing: make it, and upgrade again"
-        add "$node" --prepare >/dev/null
+        for_node "$node" prepare-node >/dev/null
         publish_node "$node"
     done
     for node in $new; do
         await_node "$node"
-        add "$node" >/dev/null
+        for_node "$node" add-node >/dev/null
         echo "node $node has joined"
     done
     suanpan cluster rebalance

@@ -1,9 +1,11 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanSimulatedBanks
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 struct AgreementCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -15,7 +17,10 @@ struct AgreementCommand: ParsableCommand {
             Example:
               suanpan agreement show
             """,
-        subcommands: [AgreementSign.self, AgreementSuspend.self, AgreementRescind.self, AgreementShow.self])
+        subcommands: [
+            AgreementSign.self, AgreementSuspend.self, AgreementReinstate.self, AgreementRescind.self,
+            AgreementShow.self,
+        ])
 }
 
 struct AgreementSuspend: ParsableCommand {
@@ -23,9 +28,18 @@ struct AgreementSuspend: ParsableCommand {
         commandName: "suspend", abstract: "Suspend an agreement: the bank declines its debits for now.",
         discussion: AgreementChoice.examples(of: "suspend"))
     @OptionGroup var choice: AgreementChoice
-    @Flag(help: "End the suspension: the agreement is active again.") var end = false
 
-    func run() throws { try choice.change(to: end ? .active : .suspended) }
+    func run() throws { try choice.change(to: .suspended) }
+}
+
+struct AgreementReinstate: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "reinstate", abstract: "End the suspension of an agreement.",
+        discussion: AgreementChoice.examples(of: "reinstate"))
+
+    @OptionGroup var choice: AgreementChoice
+
+    func run() throws { try choice.change(to: .active) }
 }
 
 struct AgreementRescind: ParsableCommand {
@@ -61,7 +75,7 @@ struct AgreementShow: AsyncParsableCommand {
 
     func run() async throws {
         let book = try AgreementBook(in: location.workspace)
-        let rows = try (number.map { [try book.get($0, in: location.workspace)] } ?? book.all()).map {
+        let rows = try (number.map { [try book.get($0)] } ?? book.all()).map {
             Row(
                 number: $0.number, account: $0.account, maximumAmount: $0.maximumAmount, bank: $0.signing.debtor,
                 institution: $0.signing.instructing,
@@ -75,7 +89,7 @@ struct AgreementShow: AsyncParsableCommand {
     private func text(_ rows: [Row]) async -> String {
         let shown = rows.prefix(Self.shown)
         // While the cluster is down, there are no currencies and no names. But the agreements are in a file.
-        let client = try? Access.asRegulator(location.workspace, timeout: .seconds(2))
+        let client = try? location.workspace.admin.asRegulator(timeout: .seconds(2))
         defer { client?.close() }
         let participants = (try? await client?.allParticipants()) ?? []
         let names = await ParticipantNames(of: shown.map(\.bank), in: location.workspace)
@@ -109,12 +123,13 @@ struct AgreementChoice: ParsableArguments {
 
     func change(to status: Agreement.Status) throws {
         let book = try AgreementBook(in: location.workspace)
-        let agreement = try book.get(number, in: location.workspace)
+        let agreement = try book.get(number)
         guard agreement.status != .rescinded || status == .rescinded else {
-            throw LaunchError.failed("agreement \(number) is rescinded for ever: the payer can sign a new one")
+            throw Failure(.notAllowed, "agreement \(number) is rescinded for ever: the payer can sign a new one")
         }
         guard agreement.status != .signing else {
-            throw LaunchError.failed(
+            throw Failure(
+                .notAllowed,
                 "the bank does not know yet whether agreement \(number) was signed. When the bank runs, it queries the "
                     + "cluster once a second: then run the command again")
         }
@@ -126,13 +141,12 @@ struct AgreementChoice: ParsableArguments {
 extension AgreementBook {
     /// The agreements that the simulated banks of a cluster keep.
     convenience init(in workspace: Workspace) throws {
-        guard workspace.hasCluster else { throw LaunchError.noCluster(workspace: workspace.root) }
+        guard workspace.hasCluster else { throw Failure.noCluster(workspace: workspace.root) }
         try self.init(path: workspace.agreementFile)
     }
 
-    func get(_ number: UInt64, in workspace: Workspace) throws -> Agreement {
+    func get(_ number: UInt64) throws -> Agreement {
         if let agreement = try find(number) { return agreement }
-        throw LaunchError.failed(
-            "the banks keep no agreement \(number): 'suanpan agreement show\(workspace.flag)' shows all of them")
+        throw Failure(.notFound, "the banks keep no agreement \(number): 'suanpan agreement show' shows all of them")
     }
 }

@@ -1,7 +1,6 @@
 import ArgumentParser
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanText
 import SuanpanWorkload
 
@@ -47,7 +46,7 @@ struct AgreementSign: PaymentRetry {
         let amount = try amount?.minorUnits(in: currency) ?? 0
         let maximum = try maximum?.minorUnits(in: currency, flag: "--maximum") ?? 0
         let id = try await client.id(given: id, debtor: debtor, instructing: institution)
-        if let until, until < id.day { throw FlagError("--until \(until.compactText): this day is over") }
+        if let until, until < id.day { throw Failure.usage("--until \(until.compactText): this day is over") }
         var signing = Instruction.sign(
             id, paying: amount, currency: currency, to: creditor, maximumAmount: maximum, validUntil: until ?? .none,
             timeout: .tenths(LoadAuthorisations.usualTimeout))
@@ -59,7 +58,7 @@ struct AgreementSign: PaymentRetry {
         guard report.outcome == .accepted else { return try options.finish(report) }
         // Only the record of the bank's approval has the number. The outcome is known, so no error may hide it.
         guard let number = try? await client.payment(id)?.instruction?.agreement else {
-            Terminal.note("'suanpan payment \(id)\(workspace.flag)' has the number of the agreement")
+            Terminal.note("'suanpan payment \(id)' has the number of the agreement")
             return try options.finish(report)
         }
         try options.finish(report, adding: ["agreement": number], text: "\(report.text)\nagreement \(number) is signed")

@@ -4,7 +4,6 @@ import SuanpanAudit
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanExperiments
-import SuanpanLocalCluster
 
 struct AuditCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -40,21 +39,23 @@ struct AuditCommand: AsyncParsableCommand {
     var notifications: String?
     @Option(help: "Only this business day, as YYYYMMDD: from the last checkpoint before it until it has closed.")
     var day: BusinessDay?
-    @Option(help: "Only this clearing shard.") var shard: UInt16?
+    @Option(help: "Only this clearing shard.") var shard: ShardID?
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        if lost != nil, journal == nil { throw FlagError("--lost goes with --journal: it says what was acknowledged") }
+        if lost != nil, journal == nil {
+            throw Failure.usage("--lost goes with --journal: it says what was acknowledged")
+        }
         try OutputFile.requireWritable(lost, flag: "lost")
         if day != nil || shard != nil, journal != nil || notifications != nil {
-            throw FlagError("--journal and --notifications need the whole audit: leave out --day and --shard")
+            throw Failure.usage("--journal and --notifications need the whole audit: leave out --day and --shard")
         }
         if let shard, backup == nil, let count = try? location.workspace.topology().shardCount,
-            !(1...count).contains(Int(shard))
+            !(1...count).contains(Int(shard.rawValue))
         {
-            throw FlagError("--shard \(shard): the clearing shards are 1 to \(count)")
+            throw Failure.usage("--shard \(shard.rawValue): the clearing shards are 1 to \(count)")
         }
-        let scope = AuditScope(day: day, shard: shard.map { ShardID($0) })
+        let scope = AuditScope(day: day, shard: shard)
         let progress: @Sendable (String, Double) -> Void = { Terminal.progress($0, done: $1) }
         let workspace = location.workspace
         let report =

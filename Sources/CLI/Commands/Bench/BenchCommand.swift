@@ -1,11 +1,12 @@
 import ArgumentParser
 import Glibc
 import ServiceLifecycle
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanExperiments
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanFiles
 import SuanpanText
 import Subprocess
 
@@ -66,13 +67,13 @@ struct BenchCommand: AsyncParsableCommand {
         let scenarios = try (cases.isEmpty ? Benchmark.standard : cases).filter { storageCase($0) == nil }
             .flatMap { try scenario($0).withShards(shards) }
         if let count = shards.first(where: { !(1...Limits.maximumShards).contains($0) }) {
-            throw FlagError("--shards \(count): give 1 to \(Limits.maximumShards)")
+            throw Failure.usage("--shards \(count): give 1 to \(Limits.maximumShards)")
         }
         if storage.isEmpty, nodeProgram != nil {
-            throw FlagError("--node-program goes with --case billion or --case old-payments")
+            throw Failure.usage("--node-program goes with --case billion or --case old-payments")
         }
         if storage.isEmpty, payments != nil, scenarios.allSatisfy({ $0.load.stored == nil }) {
-            throw FlagError("--payments goes with --case growth, --case billion or --case old-payments")
+            throw Failure.usage("--payments goes with --case growth, --case billion or --case old-payments")
         }
         let old = try compare.map { try RunFile(path: $0) }
         let version = if let commit { commit } else { await Self.commit() }
@@ -131,10 +132,10 @@ struct BenchCommand: AsyncParsableCommand {
         let read = { try ScenarioFile.read($0, file: name, defaults: Scenario(name: "")) }
         guard var scenario = try builtIn ?? FileStore.read(name).map(read) else {
             let names = Self.names.joined(separator: ", ")
-            throw FlagError("--case '\(name)': choose one of \(names), or name a scenario file")
+            throw Failure.usage("--case '\(name)': choose one of \(names), or name a scenario file")
         }
         guard scenario.cluster != nil else {
-            throw FlagError("--case '\(name)' has no cluster: add for example 'cluster: {nodes: 3, shards: 6}'")
+            throw Failure.usage("--case '\(name)' has no cluster: add for example 'cluster: {nodes: 3, shards: 6}'")
         }
         if let duration { scenario.resize(toSeconds: duration.seconds) }
         if let kills { scenario.resize(toKills: kills) }

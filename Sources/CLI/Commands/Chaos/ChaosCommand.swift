@@ -1,11 +1,13 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanExperiments
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 /// `suanpan chaos …`: injects faults under load, and evaluates whether the cluster kept its guarantees.
 struct ChaosCommand: ParsableCommand {
@@ -54,7 +56,7 @@ struct DrawOptions: ParsableArguments {
 
     /// Draws a scenario for a cluster that runs, of the faults that it allows. It never wipes one of its disks.
     func scenario(seed: UInt64, for workspace: Workspace) async throws -> Scenario {
-        try workspace.requireRunning()
+        try workspace.admin.requireRunning()
         let status = try await workspace.survey()
         let kinds = Fault.Kind.allCases.filter { kind in
             if status.isElsewhere == true { return status.allowsFaults && !kind.needsNodesHere }
@@ -62,11 +64,11 @@ struct DrawOptions: ParsableArguments {
         }
         let scenario = Scenario.drawn(
             seed: seed, profile: profile ?? .minority, seconds: duration?.seconds ?? 60, rate: rate,
-            on: Scenario.Layout(nodes: status.nodes.map { (NodeID($0.id), $0.city) }, kinds: Set(kinds)))
+            on: Scenario.Layout(nodes: status.nodes.map { ($0.id, $0.city) }, kinds: Set(kinds)))
         guard !scenario.steps.isEmpty else {
-            throw FlagError(
+            throw Failure.usage(
                 "the nodes allow no fault of this profile: 'suanpan cluster restart all --allow-faults"
-                    + "\(workspace.flag)' changes this, or 'allowFaults: true' in each node.yaml")
+                    + "' changes this, or 'allowFaults: true' in each node.yaml")
         }
         return scenario
     }
@@ -138,7 +140,7 @@ struct ChaosCheck: ParsableCommand {
         try output.check()
         let runs = try RunFile(path: directory).runs
         guard runs.count == 1, let record = runs.first else {
-            throw FlagError("\(directory) is not a single run: 'suanpan chaos report' evaluates a benchmark or a plan")
+            throw Failure.usage("\(directory) is not a single run: 'suanpan chaos report' evaluates a plan")
         }
         try output.write(record, in: directory)
         try Evaluation(record).verdict.exit()

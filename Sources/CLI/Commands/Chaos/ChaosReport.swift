@@ -1,15 +1,14 @@
 import ArgumentParser
 import SuanpanCommandSupport
 import SuanpanExperiments
-import SuanpanLocalCluster
 
 /// Renders earlier measurements again, without a cluster.
 struct ChaosReport: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "report", abstract: "Render the HTML report of an earlier run, or compare two runs.",
         discussion: """
-            A run is a directory of 'suanpan chaos run', or a result of 'suanpan bench --json' or 'suanpan plan'. \
-            Name two runs to compare them.
+            A run is a directory of 'suanpan chaos run', or a result of 'suanpan plan'. Name two runs to compare \
+            them. These may also be results of 'suanpan bench --json'.
 
             Examples:
               suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
@@ -23,7 +22,7 @@ struct ChaosReport: ParsableCommand {
     var output = "report.html"
 
     func run() throws {
-        guard runs.count <= 2 else { throw FlagError("\(runs.count) runs: name one, or two to compare them") }
+        guard runs.count <= 2 else { throw Failure.usage("\(runs.count) runs: name one, or two to compare them") }
         if output != "-" { try OutputFile.requireWritable(output, flag: "output") }
         let page = try page()
         if output == "-" { return Terminal.out(page) }
@@ -40,7 +39,9 @@ struct ChaosReport: ParsableCommand {
         }
         if let plan = files[0].plan { return PlanPage.html(plan, plan.requirements) }
         let runs = files[0].runs
-        return runs.count > 1 || runs[0].faults.isEmpty
-            ? BenchPage.html(runs) : ReportPage.html(runs[0], Evaluation(runs[0]))
+        guard runs.count == 1 else {
+            throw Failure.usage("a benchmark has no report of its own: name a second result to compare it with")
+        }
+        return ReportPage.html(runs[0], Evaluation(runs[0]))
     }
 }

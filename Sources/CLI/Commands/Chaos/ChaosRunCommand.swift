@@ -3,7 +3,7 @@ import ServiceLifecycle
 import SuanpanCommandSupport
 import SuanpanExperiments
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanFiles
 
 struct ChaosRunCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -43,7 +43,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
 
     func run() async throws {
         if let out, !(FileStore.names(out) ?? []).isEmpty {
-            throw LaunchError.configuration("\(out) has files already: name a new directory with --out")
+            throw Failure.configuration("\(out) has files already: name a new directory with --out")
         }
         try output.check()
         let seed = draw.firstSeed
@@ -51,7 +51,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
         if let count { return try await interruptible { try await runSeries(of: count, scenario.name, from: seed) } }
         let run = try chaosRun(scenario, in: out) { Terminal.note($0) }
         let record = try await interruptible { try await run.run(on: location.workspace) }
-        try output.write(record, in: run.directory, flag: scenario.cluster == nil ? location.workspace.flag : "")
+        try output.write(record, in: run.directory, flag: scenario.cluster == nil ? location.workspace.dirOption : "")
         if record.interrupted { throw ExitCode(ExitStatus.interrupted) }
         try Evaluation(record).verdict.exit()
     }
@@ -104,7 +104,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
             return try await selected(draw.scenario(seed: seed, for: location.workspace))
         }
         if draw.isForDrawing {
-            throw FlagError("\(file) defines the faults: leave out --seed, --profile and --duration")
+            throw Failure.usage("\(file) defines the faults: leave out --seed, --profile and --duration")
         }
         var scenario: Scenario
         if let builtIn = Scenario.builtIn.first(where: { $0.name == file }) {
@@ -112,11 +112,11 @@ struct ChaosRunCommand: AsyncParsableCommand {
         } else if let text = FileStore.read(file) {
             scenario = try ScenarioFile.read(text, file: file)
         } else {
-            throw FlagError("\(file) cannot be read: 'suanpan chaos list' shows the built-in scenarios")
+            throw Failure.usage("\(file) cannot be read: 'suanpan chaos list' shows the built-in scenarios")
         }
         if let rate = draw.rate { (scenario.load.rate, scenario.load.percent) = (rate, nil) }
         if let dir = location.dir, scenario.cluster != nil {
-            throw FlagError(
+            throw Failure.usage(
                 "\(file) makes a cluster of its own, and would not test \(dir): leave out --dir, or use a scenario "
                     + "without 'cluster'")
         }
@@ -124,14 +124,14 @@ struct ChaosRunCommand: AsyncParsableCommand {
     }
 
     /// The scenario with the steps that `--only` and `--without` leave.
-    private func selected(_ scenario: Scenario) throws(FlagError) -> Scenario {
+    private func selected(_ scenario: Scenario) throws(Failure) -> Scenario {
         let known = scenario.steps.map(\.number)
-        func numbers(_ text: String?, _ flag: String) throws(FlagError) -> Set<Int>? {
+        func numbers(_ text: String?, _ flag: String) throws(Failure) -> Set<Int>? {
             guard let text else { return nil }
             let numbers = text.split(separator: ",", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
             guard numbers.allSatisfy({ known.contains($0) }) else {
                 let list = known.map { "\($0)" }.joined(separator: ", ")
-                throw FlagError("--\(flag) '\(text)': this scenario has the faults \(list)")
+                throw Failure.usage("--\(flag) '\(text)': this scenario has the faults \(list)")
             }
             return Set(numbers)
         }

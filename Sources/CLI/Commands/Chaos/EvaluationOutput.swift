@@ -1,6 +1,6 @@
 import ArgumentParser
+import SuanpanCommandSupport
 import SuanpanExperiments
-import SuanpanLocalCluster
 
 /// Where the evaluation of a run goes.
 struct EvaluationOutput: ParsableArguments {
@@ -9,7 +9,7 @@ struct EvaluationOutput: ParsableArguments {
     @OptionGroup var format: OutputOptions
 
     /// Finds a file that cannot be written before the work begins.
-    func check() throws(FlagError) { try OutputFile.requireWritable(junit, flag: "junit") }
+    func check() throws(Failure) { try OutputFile.requireWritable(junit, flag: "junit") }
 
     func write(_ results: JUnit) throws {
         if let junit { try OutputFile.write(results.xml, to: junit) }

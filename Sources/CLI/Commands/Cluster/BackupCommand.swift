@@ -4,7 +4,8 @@ import SuanpanBackup
 import SuanpanCards
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanService
+import SuanpanTLS
 import SuanpanText
 
 struct BackupCommand: ParsableCommand {
@@ -33,11 +34,19 @@ struct BackupRun: AsyncParsableCommand {
 
     func run() async throws {
         let service = BackupService(location.workspace, target: target)
-        if let admin {
-            let port = try await service.listen(host: admin.host, port: admin.port)
-            Terminal.note("metrics are at http://\(admin.host):\(port)/metrics")
+        try await untilInterrupted {
+            guard let admin else { return try await service.run(report: Terminal.note) }
+            do {
+                try await AdminServer.serve(
+                    ["GET /metrics": { service.metrics }], address: admin.host, port: admin.port
+                ) { port in
+                    Terminal.note("metrics are at http://\(admin.host):\(port)/metrics")
+                    try await service.run(report: Terminal.note)
+                }
+            } catch let error as SocketError {
+                throw Failure.configuration("cannot listen on \(admin): \(error). Give another --admin")
+            }
         }
-        try await untilInterrupted { try await service.run { Terminal.note($0) } }
     }
 }
 

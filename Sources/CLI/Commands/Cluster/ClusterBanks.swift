@@ -1,9 +1,11 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanSimulatedBanks
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 import Synchronization
 
 /// The simulated banks of a supervisor. They respond for all participants of the directory, except those of the gateway
@@ -21,8 +23,8 @@ struct ClusterBanks {
     func run() async throws {
         let generated = try workspace.state().participants
         // The banks start together with the nodes.
-        try await waitUntil(for: .seconds(30)) { (try? workspace.requireRunning()) != nil }
-        let client = try Access.asRegulator(workspace, timeout: .seconds(2))
+        try await waitUntil(for: .seconds(30)) { (try? workspace.admin.requireRunning()) != nil }
+        let client = try workspace.admin.asRegulator(timeout: .seconds(2))
         var (version, known): (DirectoryVersion?, [ParticipantID]?) = (nil, nil)
         var (shift, reported): (BankShift?, ChildReport?) = (nil, nil)
         var others: Set<ParticipantID> = []

@@ -1,68 +1,107 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanTLS
 import SuanpanText
+import SuanpanWorkspace
 
-struct ClusterCertificates: AsyncParsableCommand {
+struct ClusterCertificates: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "certificates", abstract: "List, renew or revoke certificates without downtime.",
-        usage: """
-            suanpan cluster certificates
-            suanpan cluster certificates --renew [NAME ...]
-            suanpan cluster certificates --revoke NAME ...
-            suanpan cluster certificates --new-authority
-            """,
         discussion: """
             After each change, the nodes reload their files, and the command waits for them. \
             Nodes on other machines need the new files first: docs/operating/runbook.md, "Certificates", says which.
 
+            Example:
+              suanpan cluster certificates
+            """,
+        subcommands: [CertificatesList.self, CertificatesRenew.self, CertificatesRevoke.self, NewAuthority.self],
+        defaultSubcommand: CertificatesList.self)
+}
+
+struct CertificatesList: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "List the certificates of the workspace.",
+        discussion: """
             The state is 'valid', 'revoked', 'expired' or 'not yet valid' (by this machine's clock), or 'refused': \
             its certificate authority was replaced.
 
-            Examples:
-              suanpan cluster certificates
-              suanpan cluster certificates --renew node-3
+            Example:
+              suanpan cluster certificates list
             """)
-    @OptionGroup var location: WorkspaceOptions
+
+    @OptionGroup var options: CertificateOptions
+
+    func run() throws { try options.show() }
+}
+
+struct CertificatesRenew: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "renew", abstract: "Issue new certificates with new keys (default: all that are accepted).",
+        discussion: """
+            Example:
+              suanpan cluster certificates renew node-3
+            """)
+
     @Argument(help: "Files without '.pem', as in node-3 or participant-7.", completion: .certificates)
     var names: [String] = []
-    @Flag(help: "Issue new certificates with new keys (default: all that are accepted).") var renew = false
-    @Flag(help: "Nodes refuse these certificates from now on. Their holders need new ones.") var revoke = false
-    @Flag(help: "Rotate the certificate authority, and so all certificates.") var newAuthority = false
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var options: CertificateOptions
+
+    func run() async throws { try await options.show(resumable { try await options.changes.renew(names) }) }
+}
+
+struct CertificatesRevoke: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "revoke", abstract: "Let the nodes refuse certificates. Their holders need new ones.",
+        discussion: """
+            Examples:
+              suanpan cluster certificates revoke participant-7
+              suanpan cluster certificates renew participant-7
+            """)
+
+    @Argument(help: "Files without '.pem', as in node-3 or participant-7.", completion: .certificates)
+    var names: [String]
+    @OptionGroup var options: CertificateOptions
 
     func run() async throws {
-        try checkFlags()
+        try await resumable { try await options.changes.revoke(names) }
+        try options.show(names)
+    }
+}
+
+struct NewAuthority: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "new-authority", abstract: "Rotate the certificate authority, and so all certificates.",
+        discussion: """
+            Example:
+              suanpan cluster certificates new-authority
+            """)
+
+    @OptionGroup var options: CertificateOptions
+
+    func run() async throws {
+        try await resumable { try await options.changes.replaceAuthority() }
+        // After a step on other machines, the command has just said how to continue.
+        try options.show(advises: false)
+    }
+}
+
+struct CertificateOptions: ParsableArguments {
+    @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var output: OutputOptions
+
+    var changes: CertificateChanges { CertificateChanges(location.workspace.admin) { Terminal.note($0) } }
+
+    /// Shows the certificates with these names, or all of them.
+    func show(_ names: [String] = [], advises: Bool = true) throws {
         let workspace = location.workspace
-        let cluster = try workspace.topology().cluster
-        let changes = CertificateChanges(workspace) { Terminal.note($0) }
-        let changed = try await resumable { () -> [String] in
-            if renew { return try await changes.renew(names) }
-            if revoke { try await changes.revoke(names) }
-            if newAuthority { try await changes.replaceAuthority() }
-            return names
-        }
-        let entries = try workspace.certificates.entries(cluster: cluster)
-        let rows = entries.filter { changed.isEmpty || changed.contains($0.name) }.map(Row.init)
+        let entries = try workspace.certificates.entries(cluster: workspace.topology().cluster)
+        let rows = entries.filter { names.isEmpty || names.contains($0.name) }.map(Row.init)
         let header = ["name", "issued (UTC)", "expires", "days left", "authority", "state"]
         output.render(rows, text: Table(header, rows: rows.map(\.cells), right: [3], left: [4]).text)
-        // After a step on other machines, the command has just said how to continue.
-        if !newAuthority, let advice = try changes.unfinishedReplacement() { Terminal.note(advice) }
-    }
-
-    private func checkFlags() throws(FlagError) {
-        guard [renew, revoke, newAuthority].count(where: { $0 }) <= 1 else {
-            throw FlagError("give one of --renew, --revoke and --new-authority")
-        }
-        if revoke, names.isEmpty { throw FlagError("--revoke needs names, as in --revoke participant-7") }
-        if newAuthority, let name = names.first {
-            throw FlagError("--new-authority replaces all certificates: leave out '\(name)'")
-        }
-        if !renew, !revoke, let name = names.first {
-            throw FlagError("what should happen to '\(name)'? Add --renew or --revoke")
-        }
+        if advises, let advice = try changes.unfinishedReplacement() { Terminal.note(advice) }
     }
 
     private struct Row: Encodable {

@@ -1,9 +1,11 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 /// `suanpan cluster …`: operates a local cluster, and injects faults.
 struct ClusterCommand: ParsableCommand {
@@ -14,14 +16,21 @@ struct ClusterCommand: ParsableCommand {
               suanpan cluster status
             """,
         subcommands: [
-            ClusterUp.self, ClusterCreate.self, ClusterInit.self, ClusterConnect.self, ClusterList.self,
-            ClusterStatusCommand.self, ClusterLogs.self, ClusterRestart.self, ClusterRecover.self,
+            ClusterUp.self, ClusterCreate.self, ClusterValidate.self, ClusterInit.self, ClusterConnect.self,
+            ClusterList.self,
+            ClusterStatusCommand.self, ClusterLogs.self, ClusterRestart.self,
             ClusterScrub.self, ClusterCertificates.self,
             GenerateCommand.self, ClusterDown.self, ClusterPurge.self,
         ],
         groupedSubcommands: [
             CommandGroup(
-                name: "Growth", subcommands: [ClusterAddNode.self, ClusterDecommission.self, ClusterRebalance.self]),
+                name: "Growth",
+                subcommands: [
+                    ClusterAddNode.self, ClusterPrepareNode.self, ClusterDecommission.self, CancelDecommission.self,
+                    ClusterRebalance.self, CancelRebalance.self, ClusterDeadAfter.self,
+                ]),
+            CommandGroup(
+                name: "Disaster", subcommands: [ClusterRecover.self, ClusterRestore.self, PayWithoutDirectory.self]),
             CommandGroup(
                 name: "Fault",
                 subcommands: [
@@ -44,8 +53,8 @@ func resumable<Result: Sendable>(_ work: @escaping @Sendable () async throws -> 
 }
 
 extension Target {
-    static func read(_ text: String) throws(FlagError) -> Target {
-        guard let target = Target(text) else { throw FlagError("'\(text)' is no target: give \(forms)") }
+    static func read(_ text: String) throws(Failure) -> Target {
+        guard let target = Target(text) else { throw Failure.usage("'\(text)' is no target: give \(forms)") }
         return target
     }
 }
@@ -71,7 +80,7 @@ struct TargetOptions: ParsableArguments {
     /// The nodes whose processes a command wants to start or signal.
     func nodes() async throws -> [NodeID] {
         let wanted = try read()
-        try workspace.requireNodesHere(node: UInt32(target))
+        try workspace.requireNodesHere(node: NodeID(argument: target))
         return try await wanted.nodes(in: workspace.survey())
     }
 }
@@ -132,10 +141,10 @@ struct ClusterUnpause: AsyncParsableCommand {
         let workspace = options.workspace
         let nodes = try await SupervisorClient(workspace).unpause(options.nodes())
         guard !nodes.isEmpty else {
-            throw LaunchError.failed(
-                "nothing unpaused: no node of '\(options.target)' runs (see 'suanpan cluster status\(workspace.flag)')")
+            throw Failure(
+                .noSuchTarget, "nothing unpaused: no node of '\(options.target)' runs (see 'suanpan cluster status')")
         }
-        Terminal.out("unpaused: \(nodes.named)")
+        Terminal.say("unpaused: \(nodes.named)")
     }
 }
 
@@ -160,38 +169,36 @@ struct ClusterRestart: AsyncParsableCommand {
     func run() async throws {
         let (workspace, supervisor) = (options.workspace, SupervisorClient.noting(options.workspace))
         guard !wipe || UInt32(options.target) != nil else {
-            throw FlagError("--wipe is for one node at a time: give its id, as in 3")
+            throw Failure.usage("--wipe is for one node at a time: give its id, as in 3")
         }
         guard options.target != "banks" else {
-            guard try workspace.state().hasBanks, try !workspace.isElsewhere() else {
-                throw LaunchError.usage(
-                    "this cluster has no banks of its own: 'suanpan simulate bank\(workspace.flag)' simulates some")
+            guard try workspace.state().hasBanks, workspace.admin.processes != nil else {
+                throw Failure.usage("this cluster has no banks of its own: 'suanpan simulate bank' simulates some")
             }
             try await supervisor.start(.banks())
-            return Terminal.out("restarted: the simulated banks")
+            return Terminal.say("restarted: the simulated banks")
         }
         guard options.target != "cards" else {
-            guard try workspace.cards() != nil, try !workspace.isElsewhere() else {
-                throw LaunchError.usage(
-                    "this cluster has no card link of its own: 'suanpan gateway card-link' runs one")
+            guard try workspace.cards() != nil, workspace.admin.processes != nil else {
+                throw Failure.usage("this cluster has no card link of its own: 'suanpan gateway card-link' runs one")
             }
             for child in [Child.issuer, .cardLink] { try await supervisor.start(child) }
-            return Terminal.out("restarted: the card link and the simulated issuer")
+            return Terminal.say("restarted: the card link and the simulated issuer")
         }
         guard options.target != "gateways" else {
-            let numbers = try workspace.isElsewhere() ? [] : workspace.supervisedGateways()
-            guard !numbers.isEmpty else { throw LaunchError.noGateways }
+            let numbers = try workspace.admin.processes == nil ? [] : workspace.supervisedGateways()
+            guard !numbers.isEmpty else { throw Failure.noGateways }
             for number in numbers { try await supervisor.start(.gateway(number)) }
-            return Terminal.out("restarted: \(numbers.count.counted("gateway"))")
+            return Terminal.say("restarted: \(numbers.count.counted("gateway"))")
         }
         let nodes = try await options.nodes()
         if allowFaults { try workspace.allowFaults() }
         if wipe {
             try await untilInterrupted { try await supervisor.wipe(nodes[0]) }
-            return Terminal.out("restarted on an empty disk: \(nodes.named). Its shards refill it")
+            return Terminal.say("restarted on an empty disk: \(nodes.named). Its shards refill it")
         }
         let started = try await untilInterrupted { try await supervisor.restart(nodes) }
-        Terminal.out("restarted: \(started.isEmpty ? "no node" : started.named)")
+        Terminal.say("restarted: \(started.isEmpty ? "no node" : started.named)")
     }
 }
 
@@ -208,17 +215,17 @@ struct ClusterDown: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        guard try workspace.supervision()?.isElsewhere == false else {
+        guard try workspace.admin.processes?.nodes() != nil else {
             try workspace.requireNodesHere()
-            return Terminal.out("no node was running")
+            return Terminal.say("no node was running")
         }
         do {
             let killed = try await resumable { try await SupervisorClient(workspace).down() }
             if !killed.isEmpty { Terminal.note("killed, because they did not stop in time: \(killed.named)") }
-        } catch LaunchError.notRunning {
+        } catch let failure as Failure where failure.code == .notRunning {
             // Another command has been faster.
         }
-        Terminal.out("all nodes stopped; 'suanpan cluster up\(workspace.flag)' starts them again")
+        Terminal.say("all nodes stopped; 'suanpan cluster up' starts them again")
     }
 }
 
@@ -235,6 +242,6 @@ struct ClusterPurge: AsyncParsableCommand {
     func run() async throws {
         let workspace = location.workspace
         try await workspace.purge()
-        Terminal.out("removed the cluster in \(workspace.root)")
+        Terminal.say("removed the cluster in \(workspace.root)")
     }
 }

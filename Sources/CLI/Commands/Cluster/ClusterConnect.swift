@@ -1,7 +1,8 @@
 import ArgumentParser
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 struct ClusterConnect: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -24,10 +25,12 @@ struct ClusterConnect: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
+        let lock = try await WorkspaceLock(workspace, makesFolder: true)
+        defer { lock.release() }
         let topology = try await workspace.connect(to: seed, certificates: certificates)
-        Terminal.out(
+        Terminal.say(
             "connected to cluster \(topology.cluster), which has \(topology.nodes.count.counted("node")): "
-                + "'suanpan cluster status\(workspace.flag)' shows it")
+                + "'suanpan cluster status' shows it")
     }
 }
 

@@ -1,10 +1,12 @@
 import ArgumentParser
 import Logging
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanConfiguration
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 struct ClusterCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -19,23 +21,33 @@ struct ClusterCreate: AsyncParsableCommand {
 
     @OptionGroup var location: WorkspaceOptions
     @OptionGroup var cluster: NewClusterOptions
-    @Flag(help: "Only validate and print the topology.") var check = false
 
     func run() async throws {
         let request = try cluster.request()
-        if check {
-            let topology = try request.topology()
-            Terminal.out(topology.summary)
-            if let warning = topology.warning { Terminal.note("warning: \(warning)") }
-            return
-        }
         let workspace = location.workspace
         try await workspace.create(request) { Terminal.note($0) }
         let next =
-            try workspace.isElsewhere()
+            workspace.admin.processes == nil
             ? "docs/operating/deployment.md says what to copy to which machine, and how to found it"
-            : "'suanpan cluster up\(workspace.flag)' starts it"
-        Terminal.out("the cluster's files are in \(workspace.root). \(next)")
+            : "'suanpan cluster up' starts it"
+        Terminal.say("the cluster's files are in \(workspace.root). \(next)")
+    }
+}
+
+struct ClusterValidate: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "validate", abstract: "Validate and print the topology of a new cluster, and create nothing.",
+        discussion: """
+            Example:
+              suanpan cluster validate --topology cluster/local-3.yaml
+            """)
+
+    @OptionGroup var cluster: NewClusterOptions
+
+    func run() throws {
+        let topology = try cluster.request().topology()
+        Terminal.say(topology.summary)
+        if let warning = topology.warning { Terminal.note("warning: \(warning)") }
     }
 }
 
@@ -70,7 +82,7 @@ struct NewClusterOptions: ParsableArguments {
         var plan: TopologyPlan
         if let topology {
             guard nodes == nil, shards == nil, replicas == nil, sites == nil, retainedDays == nil else {
-                throw FlagError(
+                throw Failure.usage(
                     "--topology says nodes, shards, replicas, sites and retained days itself: leave those flags out")
             }
             plan = try TopologyFile.plan(path: topology)

@@ -1,49 +1,68 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 struct ClusterAddNode: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "add-node", abstract: "Add nodes, and move replicas to them.",
         discussion: """
-            In a local cluster, the command starts the nodes too. For another machine, give --address: first with \
-            --prepare, which writes the node's files, and without it when the node runs. Ctrl-C ends only the command: \
-            the moves go on.
+            In a local cluster, the command starts the nodes too. For another machine, 'prepare-node' writes the \
+            node's files. When the node runs, give its --address. Ctrl-C ends only the command: the moves go on.
 
             Example:
               suanpan cluster add-node --city Beijing --no-rebalance
             """)
     @OptionGroup var options: GrowthOptions
+    @OptionGroup var new: NewNodeOptions
+
+    func run() async throws { try await options.run(new.change()) }
+}
+
+struct ClusterPrepareNode: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "prepare-node", abstract: "Write the certificate and node.yaml of a new node on another machine.",
+        discussion: """
+            It takes the options of 'add-node', and prints that command. The cluster stays as it is.
+
+            Example:
+              suanpan cluster prepare-node --id 30 --address 127.0.0.1:7599
+            """)
+
+    @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var new: NewNodeOptions
+    @OptionGroup var output: OutputOptions
+
+    func run() async throws {
+        guard new.address != nil else { throw Failure.usage("missing: --address, where the node will listen") }
+        let change = try new.change()
+        let editor = try MapEditor(location.workspace.admin)
+        let plan = try await editor.plan(change)
+        try await editor.prepare(plan)
+        let flags = new.noRebalance ? " --no-rebalance" : ""
+        output.render(PreparedNode(plan.added[0], in: location.workspace, flags: flags))
+    }
+}
+
+struct NewNodeOptions: ParsableArguments {
     @Option(help: "The city; repeat it for several. The default is the one with the fewest nodes.")
     var city: [String] = []
     @Option(help: "The data centre. The default is the city's one with the fewest nodes.") var dataCentre: String?
     @Option(in: 1...Limits.maximumNodes, help: "How many nodes to add, in each --city.") var count = 1
-    @Option(in: 1...UInt32.max, help: "The node's id. The default is the next one that was never used.") var id: UInt32?
+    @Option(in: NodeID(1)...NodeID(.max), help: "The node's id. The default is the next one that was never used.")
+    var id: NodeID?
     @Option(help: ArgumentHelp("Where a node on another machine listens.", valueName: "host[:port]"))
     var address: String?
-    @Flag(help: "Only write the certificate and node.yaml for --address.") var prepare = false
     @Flag(help: "Move no replicas: the nodes are spares.") var noRebalance = false
 
-    func run() async throws {
-        let change = try MapChange.add(wanted(), rebalance: !noRebalance)
-        guard prepare, !options.dryRun else { return try await options.run(change) }
-        let workspace = options.workspace
-        let editor = try MapEditor(workspace)
-        let plan = try await editor.plan(change)
-        try await editor.prepare(plan)
-        options.output.render(PreparedNode(plan.added[0], in: workspace, flags: noRebalance ? " --no-rebalance" : ""))
-    }
-
-    private func wanted() throws -> [NewNode] {
+    func change() throws -> MapChange {
         let cities = (city.isEmpty ? [nil] : city.map(Optional.init)).flatMap { repeatElement($0, count: count) }
         guard cities.count == 1 || id == nil && address == nil else {
-            throw FlagError("--id and --address are for one node: type one command for each")
-        }
-        guard address != nil || !prepare else {
-            throw FlagError("missing: --address, for which --prepare writes files")
+            throw Failure.usage("--id and --address are for one node: type one command for each")
         }
         var (host, port) = (address, UInt16?.none)
         // A bare IPv6 address has several colons, and no port.
@@ -51,12 +70,11 @@ struct ClusterAddNode: AsyncParsableCommand {
             host = String(parts.1 ?? parts.2 ?? "")
             port = parts.3.flatMap { UInt16($0) }
             guard parts.3 == nil || port ?? 0 > 0 else {
-                throw FlagError("--address '\(parts.0)': give HOST or HOST:PORT, as in 10.0.1.4:7401")
+                throw Failure.usage("--address '\(parts.0)': give HOST or HOST:PORT, as in 10.0.1.4:7401")
             }
         }
-        return cities.map {
-            NewNode(city: $0, dataCentre: dataCentre, id: id.map { NodeID($0) }, address: host, port: port)
-        }
+        let nodes = cities.map { NewNode(city: $0, dataCentre: dataCentre, id: id, address: host, port: port) }
+        return .add(nodes, rebalance: !noRebalance)
     }
 }
 
@@ -72,18 +90,37 @@ struct ClusterDecommission: AsyncParsableCommand {
               suanpan cluster decommission 20
             """)
     @OptionGroup var options: GrowthOptions
-    @Argument(help: ArgumentHelp("Node ids, as in '3', '3 4' or '3,4'.", valueName: "node")) var nodes: [String]
-    @Flag(help: "Keep the nodes. Replicas that have moved stay where they are.") var cancel = false
+    @OptionGroup var nodes: NodeList
 
-    func run() async throws {
+    func run() async throws { try await options.run(.decommission(nodes.ids())) }
+}
+
+struct CancelDecommission: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "cancel-decommission",
+        abstract: "Keep leaving nodes. Replicas that have moved stay where they are.",
+        discussion: """
+            Example:
+              suanpan cluster cancel-decommission 3 || echo "it was not leaving"
+            """)
+
+    @OptionGroup var options: GrowthOptions
+    @OptionGroup var nodes: NodeList
+
+    func run() async throws { try await options.run(.keep(nodes.ids())) }
+}
+
+struct NodeList: ParsableArguments {
+    @Argument(help: ArgumentHelp("Node ids, as in '3', '3 4' or '3,4'.", valueName: "node")) var nodes: [String]
+
+    func ids() throws -> [NodeID] {
         let ids = try nodes.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }.map { word in
             guard let id = UInt32(word), id > 0 else {
-                throw FlagError("'\(word)' is no node id: give a number, as in 3")
+                throw Failure.usage("'\(word)' is no node id: give a number, as in 3")
             }
             return NodeID(id)
         }
-        let distinct = Set(ids).sorted()
-        try await options.run(cancel ? .keep(distinct) : .decommission(distinct))
+        return Set(ids).sorted()
     }
 }
 
@@ -93,20 +130,42 @@ struct ClusterRebalance: AsyncParsableCommand {
         discussion: """
             Ctrl-C ends only the command: repeat it to watch again.
 
-            Examples:
+            Example:
               suanpan cluster rebalance --dry-run
-              suanpan cluster rebalance --dead-after 30m
             """)
+
     @OptionGroup var options: GrowthOptions
-    @Flag(help: "Begin no more moves. Those under way are finished.") var cancel = false
-    @Option(help: "Only set how long a node may be silent before it is replaced, as in 10m.")
-    var deadAfter: DurationOption?
+
+    func run() async throws { try await options.run(.rebalance(true)) }
+}
+
+struct CancelRebalance: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "cancel-rebalance", abstract: "Begin no more moves. Those under way are finished.",
+        discussion: """
+            Example:
+              suanpan cluster cancel-rebalance
+            """)
+
+    @OptionGroup var options: GrowthOptions
+
+    func run() async throws { try await options.run(.rebalance(false)) }
+}
+
+struct ClusterDeadAfter: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "dead-after", abstract: "Set how long a node may be silent before it is replaced.",
+        discussion: """
+            Example:
+              suanpan cluster dead-after 30m
+            """)
+
+    @OptionGroup var options: GrowthOptions
+    @Argument(help: "The time, as in 10m.") var time: DurationOption
 
     func run() async throws {
-        guard let deadAfter else { return try await options.run(.rebalance(!cancel)) }
-        guard !cancel else { throw FlagError("give --cancel or --dead-after, not both") }
-        guard let seconds = UInt32(exactly: deadAfter.seconds), ClusterMap.deadAfterRange.contains(seconds) else {
-            throw FlagError("--dead-after \(deadAfter): give whole seconds, from 1s to 720h")
+        guard let seconds = UInt32(exactly: time.seconds), ClusterMap.deadAfterRange.contains(seconds) else {
+            throw Failure.usage("'\(time)': give whole seconds, from 1s to 720h")
         }
         try await options.run(.deadAfter(seconds: seconds))
     }
@@ -122,7 +181,7 @@ struct GrowthOptions: ParsableArguments {
 
     /// Shows the preview, makes the change, and watches it to its end.
     func run(_ change: MapChange) async throws {
-        let editor = try MapEditor(workspace, progress: Terminal.note)
+        let editor = try MapEditor(workspace.admin, progress: Terminal.note)
         let plan = try await editor.plan(change)
         var report = GrowthReport(plan)
         guard !dryRun else { return output.render(report, text: report.preview + "dry run: nothing was changed") }
@@ -163,12 +222,12 @@ struct GrowthOptions: ParsableArguments {
         switch plan.change {
         case .decommission(let nodes): command = "decommission \(nodes.target)"
         case .add(_, true), .rebalance(true): command = "rebalance"
-        default: return "the map is changed: see 'suanpan cluster status\(workspace.flag)'"
+        default: return "the map is changed: see 'suanpan cluster status'"
         }
         return """
             the cluster goes on by itself
-            to watch:  suanpan cluster \(command)\(workspace.flag)
-            to cancel: suanpan cluster \(command) --cancel\(workspace.flag)
+            to watch:  suanpan cluster \(command)
+            to cancel: suanpan cluster cancel-\(command)
             """
     }
 }

@@ -2,7 +2,7 @@ import ArgumentParser
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
 
 struct ClusterFaults: AsyncParsableCommand {
@@ -25,12 +25,11 @@ struct ClusterFaults: AsyncParsableCommand {
     private struct Row: Encodable {
         let number: Int
         let kind: Fault.Kind
-        let nodes: [UInt32]
+        let nodes: [NodeID]
         let text: String
         let way: String
-        /// In microseconds since 1970.
-        let since: UInt64
-        let until: UInt64?
+        let since: WallTime
+        let until: WallTime?
         /// The process with which the fault ends.
         let process: Int32?
 
@@ -40,10 +39,9 @@ struct ClusterFaults: AsyncParsableCommand {
         }
 
         var cells: [String] {
-            let began = WallTime(rawValue: since)
-            let end = until.map { "at \(WallTime(rawValue: $0).timeOfDay.dropLast(4))" }
+            let end = until.map { "at \($0.timeOfDay.dropLast(4))" }
             return [
-                "\(number)", "\(began.date) \(began.timeOfDay.dropLast(4))",
+                "\(number)", "\(since.date) \(since.timeOfDay.dropLast(4))",
                 end ?? process.map { "with process \($0)" } ?? "by cluster heal", text,
             ]
         }

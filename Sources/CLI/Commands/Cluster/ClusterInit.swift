@@ -2,20 +2,18 @@ import ArgumentParser
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 struct ClusterInit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "init", abstract: "Found a new cluster on nodes with empty disks, or restore a backup.",
+        commandName: "init", abstract: "Found a new cluster on nodes with empty disks.",
         discussion: """
             Start all nodes of 'cluster create' first. Repeat the command to continue an interrupted attempt. It is \
             refused if the cluster exists, and also after it has lost all its disks. On other machines, it also \
             imports the generated participants. 'cluster up' includes it.
-
-            With --restore, the cluster goes on from a backup, in a new epoch. What was decided after the backup's end \
-            is lost. Without --accept-loss it only shows where that is. See docs/operating/backup.md.
 
             Examples:
               suanpan cluster create --nodes 1 --shards 1 --replicas 1 --dir first
@@ -24,46 +22,64 @@ struct ClusterInit: AsyncParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "How long to wait for each node.") var timeout = DurationOption(seconds: 30)
-    @Option(help: "The directory of a backup of this cluster, which has lost all disks.", completion: .directory)
-    var restore: String?
-    @Flag(help: "Restore, and lose what was decided after the backup's end.") var acceptLoss = false
-    @Option(help: "For a restore on several machines: a node that does not come back.") var lost: [UInt32] = []
-    @Option(help: "For a restore on this machine: a new base port, as for 'cluster up'.") var ports: UInt16?
 
     private var workspace: Workspace { location.workspace }
 
     func run() async throws {
-        if restore != nil { return try await resumable { try await restoreOnStartedNodes() } }
-        guard !acceptLoss, lost.isEmpty, ports == nil else {
-            throw FlagError("--accept-loss, --lost and --ports need --restore")
-        }
         let isNew = try await resumable {
-            let isFounded = try await workspace.found(timeout: timeout.duration)
+            let isFounded = try await workspace.admin.found(timeout: timeout.duration)
             // A local cluster gets its participants from 'cluster up'.
-            guard try workspace.isElsewhere(),
-                let version = try await workspace.importGenerated(progress: Terminal.note)
+            guard workspace.admin.processes == nil,
+                let version = try await workspace.admin.importGenerated(progress: Terminal.note)
             else { return isFounded }
-            if let behind = try await workspace.shards(behind: version) { Terminal.note("not yet known in \(behind)") }
+            if let behind = try await workspace.admin.shards(behind: version) {
+                Terminal.note("not yet known in \(behind)")
+            }
             return true
         }
         guard isNew else {
-            throw LaunchError.failed(
+            throw Failure(
+                .alreadyFounded,
                 "the cluster exists, and is never founded again. Nothing was changed. A node on an empty disk joins "
-                    + "by itself. If all disks are lost, --restore goes on from a backup, and 'suanpan cluster create' "
-                    + "makes a new cluster with another id")
+                    + "by itself. If all disks are lost, 'cluster restore' goes on from a backup, and "
+                    + "'suanpan cluster create' makes a new cluster with another id")
         }
-        Terminal.out(
-            "founded cluster \(try workspace.state().cluster): 'suanpan cluster status\(workspace.flag)' shows it")
+        Terminal.say("founded cluster \(try workspace.state().cluster): 'suanpan cluster status' shows it")
     }
+}
+
+struct ClusterRestore: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restore", abstract: "Restore a backup on nodes with empty disks.",
+        discussion: """
+            The cluster goes on from the backup, in a new epoch. What was decided after the backup's end is lost. \
+            Without --accept-loss it only shows where that is. See docs/operating/backup.md.
+
+            Example:
+              suanpan cluster restore saved || echo "nothing was changed"
+            """)
+
+    @OptionGroup var location: WorkspaceOptions
+    @Argument(help: "The directory of a backup of this cluster, which has lost all disks.", completion: .directory)
+    var backup: String
+    @Option(help: "How long to wait for each node.") var timeout = DurationOption(seconds: 30)
+    @Flag(help: "Restore, and lose what was decided after the backup's end.") var acceptLoss = false
+    @Option(help: "On several machines: a node that does not come back.") var lost: [NodeID] = []
+    @Option(help: "On this machine: a new base port, as for 'cluster up'.") var ports: UInt16?
+
+    private var workspace: Workspace { location.workspace }
+
+    func run() async throws { try await resumable { try await restoreOnStartedNodes() } }
 
     /// On this machine it starts the nodes itself, because 'cluster up' refuses a cluster that has lost all disks.
     private func restoreOnStartedNodes() async throws {
-        let isElsewhere = try workspace.isElsewhere()
-        guard ports == nil || !isElsewhere && !workspace.isRunning else {
-            throw FlagError("--ports needs a local cluster that is stopped: run 'suanpan cluster down', or omit it")
+        _ = try workspace.topology()
+        let processes = workspace.admin.processes
+        guard ports == nil || processes?.isRunning == false else {
+            throw Failure.usage("--ports needs a local cluster that is stopped: run 'suanpan cluster down', or omit it")
         }
-        if isElsewhere { return try await restoreNow() }
-        if workspace.isRunning {
+        guard let processes else { return try await restoreNow() }
+        if processes.isRunning {
             try await SupervisorClient.noting(workspace).startAll(forRestore: true)
             return try await restoreNow()
         }
@@ -74,32 +90,37 @@ struct ClusterInit: AsyncParsableCommand {
             try? await supervisor.awaitHealth(timeout: timeout.duration)
             _ = try await supervisor.stopAll()
         }
-        Terminal.out("the nodes are stopped again: 'suanpan cluster up\(workspace.flag)' starts the cluster")
+        Terminal.say("the nodes are stopped again: 'suanpan cluster up' starts the cluster")
     }
 
     private func restoreNow() async throws {
         let probe = try NodeProbe(workspace)
         // The recovery names the nodes that stay silent.
         try await waitUntil(for: timeout.duration) {
-            for node in try workspace.topology().nodes where !lost.contains(node.id.rawValue) {
-                if case .failure(.unreachable) = await probe.call(RecoveryRequest(to: node.id), to: node) {
+            for node in try workspace.topology().nodes where !lost.contains(node.id) {
+                if case .failure(let error) = await probe.call(RecoveryRequest(to: node.id), to: node),
+                    error.code == .nodeUnreachable
+                {
                     return false
                 }
             }
             return true
         }
-        var recoverer = Recoverer(workspace)
-        (recoverer.backup, recoverer.needsEmptyDisks, recoverer.lost) = (restore, true, lost.map { NodeID($0) })
+        var recoverer = Recoverer(workspace.admin)
+        recoverer.backup = backup
+        recoverer.needsEmptyDisks = true
+        recoverer.lost = lost
         recoverer.progress = { Terminal.note($0) }
         let done = try await recoverer.run { plan in
-            Terminal.out(RecoveryPreview(plan).text)
+            Terminal.say(RecoveryPreview(plan).text)
             guard acceptLoss else {
-                throw LaunchError.failed(
+                throw Failure(
+                    .notConfirmed,
                     "nothing was changed. Later payments would be gone, even if they were acknowledged. If no disk "
                         + "with them can be brought back, repeat the command with --accept-loss")
             }
         }
         try workspace.noteRestored()
-        try done?.nextSteps(in: workspace).forEach { Terminal.out($0) }
+        try done?.nextSteps(in: workspace).forEach { Terminal.say($0) }
     }
 }

@@ -1,6 +1,6 @@
 import ArgumentParser
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
 
 /// The links that `partition` and `slow` affect.
 struct LinkOptions: ParsableArguments {
@@ -10,9 +10,9 @@ struct LinkOptions: ParsableArguments {
     @Flag(help: "With --to: only what goes to these nodes. What they send still arrives.") var oneWay = false
 
     func links() throws -> Fault.Links {
-        if to == nil, oneWay { throw FlagError("--one-way needs --to: name the nodes that receive nothing") }
+        if to == nil, oneWay { throw Failure.usage("--one-way needs --to: name the nodes that receive nothing") }
         if options.target == "ring" {
-            guard to == nil else { throw FlagError("'ring' means all nodes: leave --to out") }
+            guard to == nil else { throw Failure.usage("'ring' means all nodes: leave --to out") }
             return .ring
         }
         let nodes = try options.read()
@@ -45,7 +45,7 @@ struct ClusterPartition: AsyncParsableCommand {
             return reset ? .reset(meant) : .partition(meant)
         }
         guard links.to == nil, !links.oneWay, !reset else {
-            throw FlagError("--clients goes without --to, --one-way and --reset")
+            throw Failure.usage("--clients goes without --to, --one-way and --reset")
         }
         return .partition(.clients(try links.options.read()))
     }
@@ -68,7 +68,7 @@ struct ClusterSlow: AsyncParsableCommand {
 
     func run() async throws {
         guard delay != nil || rate != nil else {
-            throw FlagError("no latency and no bandwidth: give --delay 30ms or --rate 1MB")
+            throw Failure.usage("no latency and no bandwidth: give --delay 30ms or --rate 1MB")
         }
         let pace = Fault.Pace(delayMilliseconds: delay?.wholeMilliseconds ?? 0, bytesPerSecond: rate)
         try await duration.inject(.slow(links.links(), pace), in: links.options.workspace)

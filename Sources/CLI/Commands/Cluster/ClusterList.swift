@@ -1,6 +1,6 @@
 import ArgumentParser
-import SuanpanLocalCluster
 import SuanpanText
+import SuanpanWorkspace
 
 struct ClusterList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -32,7 +32,7 @@ struct ClusterList: AsyncParsableCommand {
             let nodes = try cluster.state().nodes
             (workspace, ports, adminPorts) = (cluster.root, nodes.map(\.port), nodes.map(\.admin))
             running = try? cluster.supervision()?.runningNodes.count ?? 0
-            isElsewhere = (try? cluster.isElsewhere()) ?? false
+            isElsewhere = cluster.admin.processes == nil
         }
     }
 

@@ -1,8 +1,10 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanSupervisor
+import SuanpanWorkspace
 
 struct ClusterLogs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -31,8 +33,8 @@ struct ClusterLogs: AsyncParsableCommand {
 
     private func show(_ nodes: [NodeID], in workspace: Workspace) async throws {
         let gateways = ["all", "gateways"].contains(target) ? try workspace.supervisedGateways() : []
-        if nodes.isEmpty, gateways.isEmpty { throw LaunchError.noGateways }
-        var logs = NodeLogs(nodes, gateways: gateways, in: workspace, lines: lines)
+        if nodes.isEmpty, gateways.isEmpty { throw Failure.noGateways }
+        var logs = NodeLogs(nodes, gateways: gateways, of: workspace.admin, lines: lines)
         let text = await logs.next()
         if !text.isEmpty { Terminal.out(text) }
         for (node, error) in logs.silent {

@@ -1,6 +1,6 @@
 import ArgumentParser
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
 
 struct ClusterPowerOff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -43,7 +43,7 @@ struct ClusterDisk: AsyncParsableCommand {
         if let failWrite { faults.append(.failWrite(failWrite)) }
         if let failSync { faults.append(.failSync(failSync)) }
         guard faults.count == 1 else {
-            throw FlagError("give one of --stall, --slow 20ms, --full, --fail-write 1 and --fail-sync 1")
+            throw Failure.usage("give one of --stall, --slow 20ms, --full, --fail-write 1 and --fail-sync 1")
         }
         try await duration.inject(.disk(options.read(), faults[0]), in: options.workspace)
     }
@@ -66,7 +66,7 @@ struct ClusterClock: AsyncParsableCommand {
 
     func run() async throws {
         guard let time = ahead ?? behind, ahead == nil || behind == nil else {
-            throw FlagError("no clock skew, or two: give --ahead 3s or --behind 3s")
+            throw Failure.usage("no clock skew, or two: give --ahead 3s or --behind 3s")
         }
         let skew = Int64(time.wholeMilliseconds) * (ahead == nil ? -1 : 1)
         try await duration.inject(.clock(options.read(), milliseconds: skew), in: options.workspace)

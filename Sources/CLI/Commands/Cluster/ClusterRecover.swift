@@ -4,9 +4,10 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanGrowth
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 struct ClusterRecover: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -26,10 +27,8 @@ struct ClusterRecover: AsyncParsableCommand {
     @Flag(help: "Recover, and lose what only the lost disks had.") var acceptLoss = false
     @Flag(help: "Recover although every shard has a leader: nodes were started from old copies of their disks.")
     var copiedBack = false
-    @Flag(help: "Only let recovered shards pay by their old rules, while the directory is down.")
-    var payWithoutDirectory = false
     @Option(help: "On several machines: a node whose disk is gone. Name each unresponsive node.")
-    var lost: [UInt32] = []
+    var lost: [NodeID] = []
     @Option(help: "A backup. A lost shard goes on from it if the nodes have less.", completion: .directory)
     var backup: String?
     @Option(help: "How long to wait for the nodes.") var timeout = DurationOption(seconds: 120)
@@ -37,9 +36,8 @@ struct ClusterRecover: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        if payWithoutDirectory { return try await releasePayments(in: workspace) }
-        var recoverer = Recoverer(workspace)
-        (recoverer.lost, recoverer.isForced) = (lost.map { NodeID($0) }, copiedBack)
+        var recoverer = Recoverer(workspace.admin)
+        (recoverer.lost, recoverer.isForced) = (lost, copiedBack)
         (recoverer.timeout, recoverer.backup) = (timeout.duration, backup)
         recoverer.progress = { Terminal.note($0) }
         try await resumable { [recoverer] in
@@ -48,7 +46,8 @@ struct ClusterRecover: AsyncParsableCommand {
                 let preview = RecoveryPreview(plan)
                 output.render(preview, text: preview.text)
                 guard acceptLoss else {
-                    throw LaunchError.failed(
+                    throw Failure(
+                        .notConfirmed,
                         "nothing was changed. Later payments would be gone, even if they were acknowledged. If no "
                             + "disk with them can be brought back, repeat the command with --accept-loss")
                 }
@@ -56,32 +55,45 @@ struct ClusterRecover: AsyncParsableCommand {
             guard let done else {
                 if output.json { output.render(RecoveryPreview(), text: "") }
                 report("every shard has a leader: there is nothing to recover")
-                let stopped = try workspace.isElsewhere() ? [] : workspace.stoppedWithData()
+                let stopped = try workspace.admin.stoppedWithData()
                 guard !stopped.isEmpty else { return }
-                return report("stopped nodes start with 'suanpan cluster restart \(stopped.target)\(workspace.flag)'")
+                return report("stopped nodes start with 'suanpan cluster restart \(stopped.target)'")
             }
             try done.nextSteps(in: workspace).forEach(report)
         }
     }
 
-    private func releasePayments(in workspace: Workspace) async throws {
-        let client = try Access.asOperator(workspace)
+    /// With `--json`, standard output has only the JSON.
+    private func report(_ text: String) { output.json ? Terminal.note(text) : Terminal.say(text) }
+}
+
+struct PayWithoutDirectory: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "pay-without-directory",
+        abstract: "Let recovered shards pay by their old rules, while the directory is down.",
+        discussion: """
+            Example:
+              suanpan cluster pay-without-directory
+            """)
+
+    @OptionGroup var location: WorkspaceOptions
+
+    func run() async throws {
+        let workspace = location.workspace
+        let client = try workspace.admin.asOperator()
         defer { client.close() }
         var released: [ShardID] = []
-        for shard in try await workspace.survey().shards.filter({ $0.leader != nil }).map({ ShardID($0.id) }) {
-            let reply = try await workspace.query {
+        for shard in try await workspace.survey().shards.filter({ $0.leader != nil }).map(\.id) {
+            let reply = try await querying {
                 try await client.send(OperateRequest(.payWithoutDirectory(shard: shard)))
             }
             if reply.result == .started { released.append(shard) }
         }
-        report(
+        Terminal.say(
             released.isEmpty
                 ? "no shard with a leader waits for the directory"
                 : "payments go on in \(released.named), and may miss the last suspensions and blocks")
     }
-
-    /// With `--json`, standard output has only the JSON.
-    private func report(_ text: String) { output.json ? Terminal.note(text) : Terminal.out(text) }
 }
 
 /// What a recovery or a restore keeps.
@@ -92,7 +104,7 @@ struct RecoveryPreview: Encodable {
         let node: NodeID
         let fromBackup: Bool
         let lastIndex: LogIndex
-        let ledgerTime: UInt64
+        let ledgerTime: WallTime
     }
 
     /// The side of a fork that is given up. Its last entry and time are `nil` if its disk is gone.
@@ -101,7 +113,7 @@ struct RecoveryPreview: Encodable {
         let node: NodeID
         let firstIndex: LogIndex
         let lastIndex: LogIndex?
-        let ledgerTime: UInt64?
+        let ledgerTime: WallTime?
     }
 
     /// The new one; `nil` = nothing is lost.
@@ -117,12 +129,12 @@ struct RecoveryPreview: Encodable {
         forks = plan.forks.map { fork, end in
             Fork(
                 shard: fork.shard, node: fork.replica.node, firstIndex: fork.index, lastIndex: end?.index,
-                ledgerTime: end?.ledgerTime.rawValue)
+                ledgerTime: end?.ledgerTime)
         }.sorted { ($0.shard, $0.node) < ($1.shard, $1.node) }
         shards = plan.sources.map {
             Shard(
                 id: $0.shard, replicasLeft: $0.replicasLeft, node: $0.node, fromBackup: $0.needsBackup,
-                lastIndex: $0.end.index, ledgerTime: $0.end.ledgerTime.rawValue)
+                lastIndex: $0.end.index, ledgerTime: $0.end.ledgerTime)
         }
     }
 
@@ -133,7 +145,7 @@ struct RecoveryPreview: Encodable {
             rows: shards.map { shard in
                 [
                     "\(shard.id)", "\(shard.replicasLeft)", shard.fromBackup ? "the backup" : "node \(shard.node)",
-                    "\(shard.lastIndex)", WallTime(shard.ledgerTime).decision,
+                    "\(shard.lastIndex)", shard.ledgerTime.decision,
                 ]
             }
         ).text + forksText
@@ -144,7 +156,7 @@ struct RecoveryPreview: Encodable {
         let rows = forks.map { fork -> [String] in
             [
                 "\(fork.shard)", "node \(fork.node)", "\(fork.firstIndex)", fork.lastIndex?.description ?? "?",
-                fork.ledgerTime.map { WallTime($0).decision } ?? "?",
+                fork.ledgerTime?.decision ?? "?",
             ]
         }
         return "\nThe other side of each fork is given up. 'suanpan audit' lists its payments.\n"
@@ -156,12 +168,12 @@ extension Recovery.Plan {
     /// What the operator does after this plan was carried out, one line each.
     func nextSteps(in workspace: Workspace) throws -> [String] {
         var lines = ["recovered: every shard has a leader, in epoch \(map.epoch)"]
-        let running = try workspace.isElsewhere() ? nil : workspace.supervision()?.runningNodes ?? []
+        let running = try workspace.admin.processes?.runningNodes()
         let absent = lostDisks.map(\.node).filter { node in
             !(running ?? map.survivors.map(\.replica.node)).contains(node)
         }
         if !absent.isEmpty {
-            let start = running == nil ? "" : ": 'suanpan cluster restart \(absent.target)\(workspace.flag)'"
+            let start = running == nil ? "" : ": 'suanpan cluster restart \(absent.target)'"
             lines.append("start \(absent.named) on empty disks, which are then refilled\(start)")
         }
         for node in Set(forks.filter { $0.value != nil }.map(\.key.replica.node)).sorted() {
@@ -170,6 +182,6 @@ extension Recovery.Plan {
         if sources.contains(where: \.shard.isDirectory) {
             lines.append("repeat the last changes of the directory: it has lost those that no shard had")
         }
-        return lines + ["'suanpan settle\(workspace.flag)' shows the difference at the central bank"]
+        return lines + ["'suanpan settle' shows the difference at the central bank"]
     }
 }

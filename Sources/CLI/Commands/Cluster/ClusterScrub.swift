@@ -1,9 +1,11 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 struct ClusterScrub: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -22,7 +24,7 @@ struct ClusterScrub: AsyncParsableCommand {
     struct Row: Encodable {
         enum State: String, Encodable { case reading, done, unreachable, restarted }
 
-        let node: UInt32
+        let node: NodeID
         var state = State.unreachable
         var bytes = 0
         var damaged = 0
@@ -30,22 +32,22 @@ struct ClusterScrub: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        let before = try await workspace.reports()
+        let before = try await workspace.admin.reports()
         let nodes = try Nodes(of: workspace)
         var rows = try await workspace.survey().nodes.map { Row(node: $0.id) }
-        var passes: [UInt32: Int] = [:]
+        var passes: [NodeID: Int] = [:]
         for (position, row) in rows.enumerated() {
-            passes[row.node] = try? await Int(nodes.send(.scrub, to: NodeID(row.node)))
+            passes[row.node] = try? await Int(nodes.send(.scrub, to: row.node))
             if passes[row.node] != nil { rows[position].state = .reading }
         }
         var heard = Dictionary(
-            uniqueKeysWithValues: before.map { ($0.node, (scrub: $0.scrub, at: ContinuousClock.now)) })
+            uniqueKeysWithValues: before.map { (NodeID($0.node), (scrub: $0.scrub, at: ContinuousClock.now)) })
         while rows.contains(where: { $0.state == .reading }) {
             try await Task.sleep(for: .milliseconds(200))
-            let reports = try await workspace.reports()
+            let reports = try await workspace.admin.reports()
             for (position, row) in rows.enumerated() where row.state == .reading {
                 let last = heard[row.node]
-                guard let scrub = reports.first(where: { $0.node == row.node })?.scrub else {
+                guard let scrub = reports.first(where: { NodeID($0.node) == row.node })?.scrub else {
                     if last.map({ .now - $0.at > .seconds(5) }) ?? true { rows[position].state = .unreachable }
                     continue
                 }
@@ -68,9 +70,9 @@ struct ClusterScrub: AsyncParsableCommand {
     private func report(_ rows: [Row], in workspace: Workspace) throws {
         let cells = rows.map { ["\($0.node)", $0.state.rawValue, "\($0.bytes >> 20)", "\($0.damaged)"] }
         output.render(rows, text: Table(["node", "pass", "MiB", "damaged"], rows: cells).text)
-        let status = "'suanpan cluster status\(workspace.flag)'"
+        let status = "'suanpan cluster status'"
         if rows.contains(where: { $0.damaged > 0 }) { Terminal.note("the nodes repair the damage: see \(status)") }
-        let missed = rows.filter { $0.state != .done }.map { NodeID($0.node) }
-        guard missed.isEmpty else { throw LaunchError.failed("no whole pass on \(missed.named): see \(status)") }
+        let missed = rows.filter { $0.state != .done }.map(\.node)
+        guard missed.isEmpty else { throw Failure(.nodeUnreachable, "no whole pass on \(missed.named): see \(status)") }
     }
 }

@@ -1,8 +1,10 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 struct ClusterStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -30,7 +32,7 @@ struct ClusterStatusCommand: AsyncParsableCommand {
     ]
 
     func run() async throws {
-        if watch, wait != nil { throw FlagError("give --watch or --wait, not both") }
+        if watch, wait != nil { throw Failure.usage("give --watch or --wait, not both") }
         let workspace = location.workspace
         let topology = try workspace.topology()
         if watch { return try await untilInterrupted { try await showEverySecond(topology) } }

@@ -1,8 +1,10 @@
 import ArgumentParser
 import ServiceLifecycle
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanFiles
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 import Synchronization
 
 struct ClusterUp: AsyncParsableCommand {
@@ -49,9 +51,9 @@ struct ClusterUp: AsyncParsableCommand {
         let hadWorkspace = FileStore.names(workspace.root) != nil
         let new = workspace.hasCluster ? nil : try cluster.request()
         guard new != nil || !cluster.isForNewOnly || workspace.isRunning else {
-            throw LaunchError.configuration(
+            throw Failure.configuration(
                 "there is a cluster in \(workspace.root) already: start it without these flags, or remove it with "
-                    + "'suanpan cluster purge\(workspace.flag)' first")
+                    + "'suanpan cluster purge' first")
         }
         let isStarted = Atomic(false)
         do {
@@ -73,7 +75,7 @@ struct ClusterUp: AsyncParsableCommand {
             if new != nil { try await workspace.purge(keepsDirectory: hadWorkspace) }
             Terminal.note(new != nil ? "nothing is left of the new cluster" : "the nodes are stopped again")
             throw CancellationError()
-        } catch LaunchError.takenOver where isStarted.load(ordering: .relaxed) {
+        } catch let failure as Failure where failure.code == .takenOver && isStarted.load(ordering: .relaxed) {
             Terminal.note("another command has stopped the cluster")
         }
     }
@@ -95,15 +97,15 @@ struct ClusterUp: AsyncParsableCommand {
             if Task.isCancelled { throw Abandoned() }
             guard !isNew, let running = try workspace.supervision()?.runningNodes, !running.isEmpty else { throw error }
             // An existing cluster may only need more time, or `cluster recover` after it has lost disks.
-            Terminal.note("running: \(running.named). 'suanpan cluster status\(workspace.flag)' shows the cluster")
-            Terminal.note("suanpan: \(error)")
-            return (error as? LaunchError)?.exitCode ?? ExitStatus.failed
+            Terminal.note("running: \(running.named). 'suanpan cluster status' shows the cluster")
+            return Program.report(error)
         }
     }
 
     /// Ends with the command that submits a payment. Each line works as printed, also if the program is not in PATH.
     private func nextCommands() throws -> String {
-        func line(_ command: String) -> String { "  \(CommandLine.arguments[0].shellWord) \(command)\(workspace.flag)" }
+        let dir = workspace.explicitPath == nil ? "" : workspace.dirOption
+        func line(_ command: String) -> String { "  \(CommandLine.arguments[0].shellWord) \(command)\(dir)" }
         var useful = (page.console ? [] : ["console"]) + ["cluster status", "cluster kill leader:1 --for 5s"]
         if try workspace.state().foreign != nil {
             useful.append("exchange pay --merchant \(ForeignParticipants.merchant) --amount 88.00")
@@ -129,11 +131,11 @@ extension SupervisorClient {
         while (try? await Task.sleep(for: .milliseconds(250))) != nil {
             // A new workspace may have taken the path of a removed one.
             guard let now = try workspace.supervision(), now.pid == pid else {
-                throw LaunchError.noCluster(workspace: workspace.root)
+                throw Failure.noCluster(workspace: workspace.root)
             }
             // A fault that has killed all nodes starts them again when it ends.
             if now.isIdle, now.faults.allSatisfy(\.nodes.isEmpty) {
-                throw LaunchError.failed("no node runs any more: 'suanpan cluster logs\(workspace.flag)' shows why")
+                throw Failure(.processFailed, "no node runs any more: 'suanpan cluster logs' shows why")
             }
         }
         guard try workspace.supervision()?.isStopping == false else { throw CancellationError() }

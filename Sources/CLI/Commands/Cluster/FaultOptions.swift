@@ -1,7 +1,9 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanSupervisor
+import SuanpanWorkspace
 
 /// How long a fault lasts. The commands that inject faults share it.
 struct FaultOptions: ParsableArguments {
@@ -12,29 +14,27 @@ struct FaultOptions: ParsableArguments {
 
     /// With a duration, waits for it, and then ends the fault. If this command is killed, the supervisor ends it.
     func inject(_ fault: Fault, in workspace: Workspace) async throws {
-        guard try workspace.isElsewhere(), try workspace.supervision() == nil else {
+        guard workspace.admin.processes == nil, try workspace.supervision() == nil else {
             return try await inject(fault, SupervisorClient.noting(workspace))
         }
         guard duration != nil || fault.kind == .kill || fault.kind.needsNodesHere else {
-            throw FlagError("the nodes run on other machines, so the fault ends with this command: add --for 10s")
+            throw Failure.usage("the nodes run on other machines, so the fault ends with this command: add --for 10s")
         }
         try await Supervisor.visit(workspace) { supervisor in
             guard duration == nil else { return try await inject(fault, supervisor) }
-            Terminal.out("done: \(try await supervisor.inject(fault).text). Only a service manager starts it again")
+            Terminal.say("done: \(try await supervisor.inject(fault).text). Only a service manager starts it again")
         }
     }
 
     private func inject(_ fault: Fault, _ supervisor: SupervisorClient) async throws {
-        let workspace = supervisor.workspace
         let status = try await supervisor.status()
         // The warning must be about the same nodes as the fault, also if they are chosen at random.
         let fault = try fault.fixed(in: status)
         if let warning = try await status.warning(of: supervisor.preview(fault)) { Terminal.note(warning) }
         guard let duration else {
             let begun = try await supervisor.inject(fault)
-            return Terminal.out(
-                "fault \(begun.number) is active: \(begun.text). 'suanpan cluster heal "
-                    + "\(begun.number)\(workspace.flag)' ends it")
+            return Terminal.say(
+                "fault \(begun.number) is active: \(begun.text). 'suanpan cluster heal \(begun.number)' ends it")
         }
         try await untilInterrupted {
             let begun = try await supervisor.inject(fault, for: duration.duration, endsWithCaller: true)
@@ -44,7 +44,7 @@ struct FaultOptions: ParsableArguments {
             if try await supervisor.faults().contains(where: { $0.since == begun.since }) {
                 try await supervisor.end(begun)
             }
-            Terminal.out("ended: \(begun.text)")
+            Terminal.say("ended: \(begun.text)")
             if Task.isCancelled { throw ExitCode(ExitStatus.interrupted) }
         }
     }

@@ -1,13 +1,15 @@
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanGrowth
-import SuanpanLocalCluster
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 /// What `add-node`, `decommission` and `rebalance` will do, and then what they have done.
 struct GrowthReport: Encodable {
     struct Node: Encodable {
-        let id: UInt32
+        let id: NodeID
         let city: String
         let dataCentre: String
         let address: String
@@ -18,9 +20,9 @@ struct GrowthReport: Encodable {
     }
 
     struct Move: Encodable {
-        let shard: UInt16
-        @OrNull var from: UInt32?
-        let to: UInt32
+        let shard: ShardID
+        @OrNull var from: NodeID?
+        let to: NodeID
         let bytes: UInt64
     }
 
@@ -28,7 +30,7 @@ struct GrowthReport: Encodable {
     private static let listedMoves = 20
 
     private(set) var nodes: [Node]
-    let added: [UInt32]
+    let added: [NodeID]
     /// As planned. The cluster may choose others.
     let moves: [Move]
     let bytes: UInt64
@@ -49,12 +51,12 @@ struct GrowthReport: Encodable {
         let new = plan.added.filter { before.topology.node($0.id) == nil }
         nodes = (before.topology.nodes + new).map {
             Node(
-                id: $0.id.rawValue, city: $0.city, dataCentre: $0.dataCentre, address: $0.endpoint,
+                id: $0.id, city: $0.city, dataCentre: $0.dataCentre, address: $0.endpoint,
                 replicasBefore: replicas($0.id, before), replicasAfter: replicas($0.id, end))
         }
-        added = plan.added.map(\.id.rawValue)
+        added = plan.added.map(\.id)
         moves = plan.preview.moves.map {
-            Move(shard: $0.shard.rawValue, from: $0.from?.rawValue, to: $0.to.rawValue, bytes: $0.bytes)
+            Move(shard: $0.shard, from: $0.from, to: $0.to, bytes: $0.bytes)
         }
         bytes = moves.reduce(0) { $0 + $1.bytes }
         (estimatedSeconds, blockers) = (plan.preview.seconds, plan.preview.blockers)
@@ -64,7 +66,7 @@ struct GrowthReport: Encodable {
     mutating func finish(with map: ClusterMap, after time: Duration) {
         seconds = (time / .seconds(1)).rounded(places: 1)
         for (index, node) in nodes.enumerated() {
-            let id = NodeID(node.id)
+            let id = node.id
             nodes[index].replicasAfter = map.topology.node(id).map { _ in map.shards(of: id).count }
         }
     }
@@ -89,7 +91,7 @@ struct GrowthReport: Encodable {
         if moves.count <= Self.listedMoves {
             let rows = moves.map {
                 [
-                    $0.shard == 0 ? "directory" : "\($0.shard)", $0.from.map { "\($0)" } ?? "-", "\($0.to)",
+                    "\($0.shard)", $0.from.map { "\($0)" } ?? "-", "\($0.to)",
                     $0.bytes.sizeText,
                 ]
             }
@@ -104,7 +106,7 @@ struct GrowthReport: Encodable {
         let time = "after \(Int(seconds ?? 0).timeText)"
         switch plan.change {
         case .add(_, let rebalance):
-            let spares = "\nno replica has moved: 'suanpan cluster rebalance\(workspace.flag)' moves some"
+            let spares = "\nno replica has moved: 'suanpan cluster rebalance' moves some"
             return "added: \(plan.added.map(\.id).named), \(time)" + (rebalance ? "" : spares)
         case .decommission(let ids):
             let rest = ids.map { id in
@@ -122,9 +124,9 @@ struct GrowthReport: Encodable {
     }
 }
 
-/// The result of `add-node --prepare`.
+/// The result of `prepare-node`.
 struct PreparedNode: Output {
-    let id: UInt32
+    let id: NodeID
     let address: String
     let workspace: String
     /// What its machine needs, as paths in the workspace.
@@ -133,12 +135,13 @@ struct PreparedNode: Output {
     let next: String
 
     init(_ node: TopologyNode, in workspace: Workspace, flags: String) {
-        (id, address, self.workspace) = (node.id.rawValue, node.endpoint, workspace.root)
+        (id, address, self.workspace) = (node.id, node.endpoint, workspace.root)
         let certificates = ["node-\(id).pem", "node-\(id).key", "ca.pem", "revoked.pem"]
         files = ["node-\(id)/node.yaml"] + certificates.map { "certificates/\($0)" }
-        next =
+        let command =
             "suanpan cluster add-node --id \(id) --address \(address.shellWord) --city \(node.city.shellWord) "
-            + "--data-centre \(node.dataCentre.shellWord)\(flags)\(workspace.flag)"
+            + "--data-centre \(node.dataCentre.shellWord)\(flags)"
+        next = command.naming(workspace: workspace.explicitPath)
     }
 
     var text: String {

@@ -1,9 +1,11 @@
 import ArgumentParser
 import Glibc
+import SuanpanAdmin
 import SuanpanCommandSupport
 import SuanpanConsole
 import SuanpanExperiments
-import SuanpanLocalCluster
+import SuanpanSupervisor
+import SuanpanWorkspace
 
 struct ConsoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -26,7 +28,7 @@ struct ConsoleCommand: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        let supervises = try workspace.isElsewhere() && !readOnly
+        let supervises = workspace.admin.processes == nil && !readOnly
         let source = ClusterSource(workspace) { try await workspace.loadConfiguration(plan: $0) }
         try await untilInterrupted { [port, readOnly] in
             let server = try await ConsoleServer(source: source, port: port, isReadOnly: readOnly)
@@ -42,7 +44,7 @@ struct ConsoleCommand: AsyncParsableCommand {
         let faults = (try? workspace.supervision())?.faults ?? []
         if !faults.isEmpty {
             let texts = faults.map(\.text).joined(separator: "; ")
-            Terminal.note("faults still active: \(texts). 'suanpan cluster heal\(workspace.flag)' ends them")
+            Terminal.note("faults still active: \(texts). 'suanpan cluster heal' ends them")
         }
         throw ExitCode(ExitStatus.interrupted)
     }

@@ -1,6 +1,6 @@
 import ArgumentParser
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
 
 /// The flags of commands that can start a console beside their cluster.
 struct ConsoleOptions: ParsableArguments {
@@ -8,8 +8,8 @@ struct ConsoleOptions: ParsableArguments {
     @Option(in: 0...65_535, help: "With --console: the port of the page (default \(ConsoleCommand.usualPort)).")
     var consolePort: Int?
 
-    func check() throws(FlagError) {
-        if consolePort != nil, !console { throw FlagError("--console-port goes with --console") }
+    func check() throws(Failure) {
+        if consolePort != nil, !console { throw Failure.usage("--console-port goes with --console") }
     }
 
     /// Starts the console if the user wants it, and prints its address. The cluster does not need it, so a failure is

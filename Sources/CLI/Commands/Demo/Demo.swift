@@ -5,10 +5,10 @@ import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanExperiments
 import SuanpanFaults
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanText
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// The steps of the demo. Each load is an experiment on the same testbed.
 struct Demo: Sendable {
@@ -54,7 +54,7 @@ struct Demo: Sendable {
         display.begin(.audit, "replaying the logs of all replicas with an independent model")
         let killed = try await testbed.stop()
         guard killed.isEmpty else {
-            throw LaunchError.failed("\(killed.named) did not shut down, and had to be killed")
+            throw Failure(.experiment, "\(killed.named) did not shut down, and had to be killed")
         }
         let report = try await workspace.audit(journal: testbed.journal)
         try Task.checkCancellation()
@@ -71,8 +71,8 @@ struct Demo: Sendable {
         // Each load begins the journal anew.
         let earlier = FileManager.default.contents(atPath: testbed.journal) ?? Data()
         let run = try await experiment.run()
-        if run.interrupted { throw LaunchError.interrupted }
-        if let failure = run.lastingOutage ?? run.failures.first { throw LaunchError.failed(failure) }
+        if run.interrupted { throw Failure.interrupted }
+        if let failure = run.lastingOutage ?? run.failures.first { throw Failure(.experiment, failure) }
         let journal = try FileHandle(forWritingTo: URL(fileURLWithPath: testbed.journal))
         try journal.seekToEnd()
         try journal.write(contentsOf: earlier)
@@ -95,7 +95,7 @@ struct Demo: Sendable {
         case .over(let fault):
             display.update { $0.mark("back", at: Int(fault.caughtUp ?? 0)) }
             display.begin(.failover, "node \(fault.nodes[0]) is in sync again")
-        case .missed(let fault): throw LaunchError.failed("no city lost power: \(fault.failure ?? "")")
+        case .missed(let fault): throw Failure(.experiment, "no city lost power: \(fault.failure ?? "")")
         }
     }
 }

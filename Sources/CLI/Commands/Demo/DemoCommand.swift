@@ -2,8 +2,8 @@ import ArgumentParser
 import ServiceLifecycle
 import SuanpanCommandSupport
 import SuanpanExperiments
-import SuanpanLocalCluster
 import SuanpanText
+import SuanpanWorkspace
 
 /// Shows a failover at the peak on a cluster in three cities, and audits the result. `make demo` runs it.
 struct DemoCommand: AsyncParsableCommand {
@@ -44,7 +44,7 @@ struct DemoCommand: AsyncParsableCommand {
                 display.close()
                 await end(testbed, keeps: keep || !isInterrupted)
                 if testbed.workspace.hasCluster {
-                    Terminal.note("the cluster stays until 'suanpan cluster purge\(testbed.workspace.flag)'")
+                    Terminal.note("the cluster stays until 'suanpan cluster purge'")
                 }
                 throw isInterrupted ? ExitCode(ExitStatus.interrupted) : error
             }

@@ -1,4 +1,5 @@
-import SuanpanLocalCluster
+import SuanpanAdmin
+import SuanpanClearingModel
 import SuanpanReports
 import SuanpanText
 import SuanpanWorkload
@@ -14,7 +15,7 @@ package struct DemoScreen: Sendable {
     package var notes: [String] = []
     package var seconds: [LoadInterval] = []
     private let title: String
-    private var nodes: [(id: UInt32, city: String, state: String)] = []
+    private var nodes: [(id: NodeID, city: String, state: String)] = []
     private var marks: [(second: Int, text: String)] = []
     /// The top of the chart in TPS, and its length in seconds.
     private var (peak, length) = (1, 1)
@@ -35,7 +36,7 @@ package struct DemoScreen: Sendable {
     /// Names a second below the chart.
     package mutating func mark(_ text: String, at second: Int) { marks.append((second, text)) }
 
-    mutating func markPowerCut(of node: UInt32, at second: Int) {
+    mutating func markPowerCut(of node: NodeID, at second: Int) {
         mark("power cut", at: second)
         for position in nodes.indices where nodes[position].id == node { nodes[position].state = "down" }
     }

@@ -1,24 +1,25 @@
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanSettlement
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 extension Demo {
     /// Cuts off the window with all payments of the demo, and settles it. Then compares the central bank's books with
     /// the ledger.
     func settle() async throws {
         display.begin(.settlement, "netting the window; the central bank moves the money")
-        let operatorClient = try Access.asOperator(workspace)
+        let operatorClient = try workspace.admin.asOperator()
         defer { operatorClient.close() }
         let window = try await operatorClient.windows().open
         _ = try await operatorClient.windows(.cutOff(window.next))
         var last: Settlement?
-        _ = try await Settler(workspace).run(follows: false) { settlement, _ in last = settlement }
+        _ = try await Settler(workspace.admin).run(follows: false) { settlement, _ in last = settlement }
         guard let settlement = last else {
-            throw LaunchError.failed("another command has settled window \(window)")
+            throw Failure(.experiment, "another command has settled window \(window)")
         }
         // The generated participants have one currency.
         let positions = settlement.positions
@@ -30,12 +31,12 @@ extension Demo {
 
     /// Waits until the ledger has the same money as the central bank, for the participants with the largest positions.
     private func compare(_ positions: [NetPosition]) async throws {
-        let client = try Access.asRegulator(workspace)
+        let client = try workspace.admin.asRegulator()
         defer { client.close() }
         let accounts = try workspace.centralBank().accounts
         let largest = positions.sorted { $0.net.magnitude > $1.net.magnitude }.prefix(20)
         for position in largest {
-            let money = accounts.first { $0.participant == position.participant.rawValue }?.money ?? 0
+            let money = accounts.first { $0.participant == position.participant }?.money ?? 0
             // A shard applies the settlement a moment later.
             let isSame = try await waitUntil(every: .milliseconds(5), for: .seconds(5)) {
                 let ledger = try await client.position(of: position.participant)
@@ -43,7 +44,8 @@ extension Demo {
             }
             guard isSame else {
                 let balance = Money(money, currency: Population.currency)
-                throw LaunchError.failed(
+                throw Failure(
+                    .experiment,
                     "participant \(position.participant) has \(balance) at the central bank, but not in the ledger")
             }
         }

@@ -3,8 +3,8 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFX
-import SuanpanLocalCluster
 import SuanpanText
+import SuanpanWorkspace
 
 struct ExchangeList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -84,7 +84,7 @@ struct ExchangeList: AsyncParsableCommand {
     }
 }
 
-struct ExchangeResolve: AsyncParsableCommand {
+struct ExchangeResolve: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "resolve", abstract: "Pay or close what the FX provider cannot resolve by itself.",
         discussion: """
@@ -92,32 +92,54 @@ struct ExchangeResolve: AsyncParsableCommand {
             The command changes the provider's file, also while it runs. It leaves a finished exchange as it is.
 
             Example:
-              suanpan exchange pay --creditor 2 --amount 7.75 --json > legs.json
+              suanpan exchange pay --merchant 5001 --amount 7.75 --json > legs.json
               suanpan exchange list
-              suanpan exchange resolve $(grep -om1 '3003-3003-[-0-9]*' legs.json) --close
+              suanpan exchange resolve close $(grep -o '3003-[-0-9]*' legs.json | uniq)
+            """,
+        subcommands: [ResolveRefund.self, ResolveClose.self])
+}
+
+struct ResolveRefund: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "refund", abstract: "Refund what is owed, under a new id.",
+        discussion: """
+            Only if the payer has paid, and no payment in doubt has arrived.
+
+            Example:
+              suanpan exchange resolve refund 3003-3003-20261123-7 || echo "no debt"
             """)
 
-    enum Action: EnumerableFlag {
-        case refund, close
+    @OptionGroup var options: ResolveOptions
 
-        static func help(for action: Action) -> ArgumentHelp? {
-            action == .refund
-                ? "The payer has paid, and no payment in doubt has arrived: refund what is owed, under a new id."
-                : "Nobody owes anything any more: it has arrived, was paid in another way, or is written off."
-        }
-    }
+    func run() throws { try options.resolve { book, today in try book.repay(options.id, on: today) } }
+}
 
+struct ResolveClose: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "close", abstract: "Say that nobody owes anything any more.",
+        discussion: """
+            The money has arrived, was paid in another way, or is written off.
+
+            Example:
+              suanpan exchange resolve close 3003-3003-20261123-7 || echo "no debt"
+            """)
+
+    @OptionGroup var options: ResolveOptions
+
+    func run() throws { try options.resolve { book, _ in try book.close(options.id) } }
+}
+
+struct ResolveOptions: ParsableArguments {
     @Argument(help: "The id that 'suanpan exchange list' shows.") var id: TransactionID
-    @Flag var action: Action
     @OptionGroup var location: WorkspaceOptions
 
-    func run() async throws {
+    func resolve(_ change: (ExchangeBook, _ today: BusinessDay) throws -> Void) throws {
         let (file, now) = (try location.workspace.exchangeFile(), Clocks.wall())
         let (book, today) = (ExchangeBook(file, at: now), try location.workspace.topology().calendar.day(at: now))
         do {
-            try file.change { try action == .close ? book.close(id) : book.repay(id, on: today) }
+            try file.change { try change(book, today) }
         } catch let refusal as ExchangeBook.Refusal {
-            throw LaunchError.failed("\(refusal)")
+            throw Failure(.notAllowed, "\(refusal)")
         }
         let state = try file.exchange(id)?.state
         Terminal.out("\(id): " + (state == .owed ? "the provider refunds it now" : state.map { "\($0)" } ?? "closed"))
@@ -128,9 +150,9 @@ extension Workspace {
     fileprivate func exchangeFile() throws -> ExchangeFile {
         _ = try topology()
         guard let exchange = try gatewayFile().exchange else {
-            throw LaunchError.failed("\(gatewayPath) has no FX provider: see docs/reference/files.md, \"exchange\"")
+            throw Failure(.notFound, "\(gatewayPath) has no FX provider: see docs/reference/files.md, \"exchange\"")
         }
-        do { return try ExchangeFile(path: path(exchange.file)) } catch { throw LaunchError.failed("\(error)") }
+        do { return try ExchangeFile(path: path(exchange.file)) } catch { throw Failure(.file, "\(error)") }
     }
 }
 

@@ -6,8 +6,9 @@ import SuanpanClient
 import SuanpanCodes
 import SuanpanCommandSupport
 import SuanpanHTTP
-import SuanpanLocalCluster
+import SuanpanProducts
 import SuanpanText
+import SuanpanWorkspace
 
 /// What a foreign wallet does at a gateway: scan, quote, pay.
 extension ExchangePay {
@@ -24,19 +25,17 @@ extension ExchangePay {
     func payCode(as id: TransactionID, earlier: UInt64?, _ reader: SuanpanClient) async throws {
         var text = code ?? ""
         if let merchant {
-            let shop = try await reader.known(MerchantID(merchant), in: workspace)
+            let shop = try await reader.known(merchant)
             text = try await MerchantCode(merchant: shop.id, currency: reader.currency(of: shop)).text(for: shop)
         }
-        let (scanned, paidIn) = try await (MerchantCode(text), reader.currency(of: id.debtor, in: workspace))
+        let (scanned, paidIn) = try await (MerchantCode(text), reader.currency(of: id.debtor))
         let number = scanned.currency.number
         try currency?.require(number, of: "the QR code")
         try sourceCurrency?.require(paidIn, of: "debtor \(id.debtor)", flag: "--source-currency")
-        guard let units = try amount?.minorUnits(in: number) ?? scanned.amount else {
-            throw FlagError("missing: --amount, because the code leaves it to the payer")
-        }
+        let units = try scanned.amount(entered: amount?.minorUnits(in: number))
         guard let address = workspace.runningGateways().values.compactMap({ $0?.address }).min(),
             let port = address.split(separator: ":").last.flatMap({ Int($0) })
-        else { throw LaunchError.failed("no gateway runs: see 'suanpan cluster status\(workspace.flag)'") }
+        else { throw Failure(.unavailable, "no gateway runs: see 'suanpan cluster status'") }
         let gateway = try HTTPClient(
             host: String(address.dropFirst("https://".count).prefix { $0 != ":" }), port: port,
             credentials: workspace.certificates.credentials(Certificates.name(of: id.instructing)))
@@ -47,7 +46,7 @@ extension ExchangePay {
             let bytes = Array(response.body.readableBytesView)
             if response.status.code < 300 { return bytes }
             let detail = try JSON.decode(Refusal.self, from: bytes).detail
-            throw response.status.code < 500 ? LaunchError.failed(detail) : .unavailable(detail, in: workspace)
+            throw response.status.code < 500 ? Failure(.refused, detail) : .unavailable(detail)
         }
 
         var order = ["code": text, "amount": "\(units)"]
@@ -71,7 +70,7 @@ extension ExchangePay {
             Terminal.out(lines: options.output.json ? bytes : Array(line.utf8))
         } catch {
             // Only a refusal says that this try has paid nothing.
-            if case LaunchError.failed = error { throw error }
+            if (error as? Failure)?.code == .refused { throw error }
             Terminal.note("\(error)")
         }
         if status == "accepted" { return }

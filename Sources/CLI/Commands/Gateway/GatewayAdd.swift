@@ -1,11 +1,13 @@
 import ArgumentParser
 import Glibc
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 struct GatewayAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -50,7 +52,7 @@ struct GatewayAdd: AsyncParsableCommand {
 
     func run() async throws {
         guard (sponsor == nil) == (netDebitCap == nil) else {
-            throw FlagError("give --sponsor and --net-debit-cap together")
+            throw Failure.usage("give --sponsor and --net-debit-cap together")
         }
         // A broken file stops the command before it changes the directory.
         let file = try workspace.gatewayFile()
@@ -58,7 +60,7 @@ struct GatewayAdd: AsyncParsableCommand {
         let standsIn = standIn ?? file.participants.contains { $0.id == id && $0.standsIn }
         // Whenever the command is interrupted, no gateway stands in for a bank that the ledger does not protect.
         if standsIn { try await tellLedger(id, hasStandIn: true) }
-        let added = try await workspace.addToGateway([id], standsIn: standsIn)[0]
+        let added = try await workspace.admin.addToGateway([id], standsIn: standsIn)[0]
         if standIn == false { try await tellLedger(id, hasStandIn: false) }
         let (files, name) = (workspace.certificates, Certificates.name(of: id))
         // A revoked certificate is renewed only if somebody says so.
@@ -71,14 +73,14 @@ struct GatewayAdd: AsyncParsableCommand {
         let rows = [("for curl", result.curl), ("for browsers", result.p12), ("its password", result.password)]
         let next =
             address.map { "Try it:\n  curl -K \(result.curl.shortPath) \\\n    \($0)/v1/caller" }
-            ?? "No gateway runs here: 'suanpan gateway\(workspace.flag)' starts one."
+            ?? "No gateway runs here: 'suanpan gateway' starts one."
         let label = await ParticipantNames(of: [id], in: workspace).label(id)
         output.render(
             result,
             text: "participant \(label) uses the gateway, \(added.standsIn ? "with" : "without") stand-in\n"
                 + rows.map { "  \($0)\(String(repeating: " ", count: 14 - $0.count))\($1.shortPath)\n" }.joined() + next
         )
-        if try workspace.isElsewhere() {
+        if workspace.admin.processes == nil {
             Terminal.note("gateways on other machines need gateway.yaml and certificates/gateway-client-* anew")
         }
     }
@@ -86,7 +88,7 @@ struct GatewayAdd: AsyncParsableCommand {
     private func tellLedger(_ id: ParticipantID, hasStandIn: Bool) async throws {
         try await change([.standIn(id, hasStandIn)])
         guard hasStandIn else { return }
-        let client = try Access.asOperator(workspace)
+        let client = try workspace.admin.asOperator()
         defer { client.close() }
         let raised = try await client.permissions().filter {
             $0.debtors == .one(id) && $0.status == .active && $0.floorLimit > 0 && $0.dailyCap > 0
@@ -95,24 +97,26 @@ struct GatewayAdd: AsyncParsableCommand {
     }
 
     private func change(_ changes: [DirectoryChange]) async throws {
-        guard let behind = try await workspace.shards(behind: workspace.change(changes)) else { return }
-        Terminal.note("not yet known in \(behind): see 'suanpan cluster status\(workspace.flag)'")
+        guard let behind = try await workspace.admin.shards(behind: workspace.admin.change(changes)) else { return }
+        Terminal.note("not yet known in \(behind): see 'suanpan cluster status'")
     }
 
     private func chosen() async throws -> ParticipantID {
-        let client = try Access.asOperator(workspace)
+        let client = try workspace.admin.asOperator()
         defer { client.close() }
         let id = try await (sponsor ?? participant).id(
             in: workspace, flag: sponsor == nil ? "participant" : "--sponsor")
         // Two commands must not choose the same free id.
         let lock = try await onThread { [workspace] in try workspace.lock(workspace.certificates.lockFile) }
         defer { close(lock) }
-        let all = try await workspace.query { try await client.allParticipants() }
+        let all = try await querying { try await client.allParticipants() }
         guard let known = all.first(where: { $0.id == id }) else {
-            throw LaunchError.unknownParticipant(id, in: workspace)
+            throw Failure.unknownParticipant(id)
         }
         guard let netDebitCap else { return id }
-        guard id.sponsor == nil else { throw FlagError("--sponsor \(id): it is indirect itself, so give its sponsor") }
+        guard id.sponsor == nil else {
+            throw Failure.usage("--sponsor \(id): it is indirect itself, so give its sponsor")
+        }
         let cap = try netDebitCap.minorUnits(
             in: known.currency, flag: "--net-debit-cap", range: 0...Limits.maximumNetDebitCap)
         return try await indirect(behind: known, cap: cap, among: all, profiles: client.profiles())
@@ -123,16 +127,18 @@ struct GatewayAdd: AsyncParsableCommand {
         behind sponsor: Participant, cap: UInt64, among all: [Participant], profiles: [ParticipantProfile]
     ) async throws -> ParticipantID {
         let name = participant.text
-        guard UInt64(name) == nil else { throw FlagError("with --sponsor, give a name: the command chooses the id") }
+        guard UInt64(name) == nil else {
+            throw Failure.usage("with --sponsor, give a name: the command chooses the id")
+        }
         let same = profiles.first { $0.name == name && $0.participant.sponsor == sponsor.id }
         let (step, taken) = (Int(ParticipantID.directIDs.upperBound) + 1, Set(all.map(\.id)))
         let free = stride(from: Int(sponsor.id.rawValue) + step, through: Int(UInt32.max), by: step)
             .map { ParticipantID(UInt32($0)) }.first { !taken.contains($0) }
         guard let id = same?.participant ?? free else {
-            throw LaunchError.failed("participant \(sponsor.id) has no room for another one: choose another sponsor")
+            throw Failure(.notAllowed, "participant \(sponsor.id) has no room for another one: choose another sponsor")
         }
         let profile = same ?? ParticipantProfile(participant: id, name: name)
-        if let reason = profile.inputError { throw FlagError(reason) }
+        if let reason = profile.inputError { throw Failure.usage(reason) }
         var entry =
             all.first { $0.id == id }
             ?? Participant(id: id, kind: .indirect, currency: sponsor.currency, netDebitCap: 0)

@@ -1,14 +1,12 @@
 import ArgumentParser
-import Glibc
-import Logging
 import SuanpanCards
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanConfiguration
-import SuanpanLocalCluster
-import SuanpanService
+import SuanpanFiles
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 extension CardAddress: ExpressibleByArgument {
     package init?(argument: String) {
@@ -22,17 +20,19 @@ extension CardAddress: ExpressibleByArgument {
 /// What the card link and the simulated issuer have in common.
 struct CardNetworkOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
-    @Option(in: 1...Int(UInt32.max), help: "The card network's participant id (default: that of the cluster).")
-    var network: Int?
+    @Option(
+        in: ParticipantID(1)...ParticipantID(.max),
+        help: "The card network's participant id (default: that of the cluster).")
+    var network: ParticipantID?
 
     var workspace: Workspace { location.workspace }
 
     /// The addresses are `nil` unless it is the local cluster's own network.
     func chosen() throws -> (network: ParticipantID, issuer: CardAddress?, admin: CardAddress?) {
-        guard FileStore.exists(workspace.topologyFile) else { throw LaunchError.noCluster(workspace: workspace.root) }
+        guard FileStore.exists(workspace.topologyFile) else { throw Failure.noCluster(workspace: workspace.root) }
         let own = try workspace.cards()
-        guard let id = network.map({ ParticipantID(UInt32($0)) }) ?? own?.network else {
-            throw FlagError("this cluster has no card network of its own: give --network")
+        guard let id = network ?? own?.network else {
+            throw Failure.usage("this cluster has no card network of its own: give --network")
         }
         guard let own, own.network == id else { return (id, nil, nil) }
         let host = Workspace.cardHost
@@ -40,18 +40,31 @@ struct CardNetworkOptions: ParsableArguments {
     }
 }
 
-struct GatewayCardLink: AsyncParsableCommand {
+struct GatewayCardLink: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "card-link", abstract: "Link a card network's issuer over ISO 8583, until Ctrl-C.",
+        commandName: "card-link", abstract: "Run the link to a card network, and resolve its open rows.",
+        discussion: """
+            All subcommands but 'run' only use the link's file, also while the link runs.
+
+            Example:
+              suanpan gateway card-link list
+            """,
+        subcommands: [
+            CardLinkRun.self, CardLinkList.self, CardLinkClose.self, CardLinkReverse.self, CardLinkCloseGap.self,
+        ],
+        defaultSubcommand: CardLinkRun.self)
+}
+
+struct CardLinkRun: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "run", abstract: "Link a card network's issuer over ISO 8583, until Ctrl-C.",
         discussion: """
             The link authorises each debit of the network at its issuer, reverses what the ledger has not accepted, and \
             passes refunds on. 'suanpan cluster up' runs one by itself. Its file in the folder 'gateway' is no cache: \
             never delete it. See docs/reference/iso8583.md.
 
-            --list, --close, --reverse and --close-gap only use the file, also while the link runs.
-
             Example:
-              suanpan gateway card-link --list
+              suanpan gateway card-link || echo "the cluster's own link runs already"
             """)
 
     @OptionGroup var options: CardNetworkOptions
@@ -59,69 +72,92 @@ struct GatewayCardLink: AsyncParsableCommand {
     @Option(help: "Where to serve /metrics and /healthz, as HOST:PORT (default: as in the cluster, or a free port).")
     var admin: CardAddress?
     @Option(help: "What one card may pay in a calendar year (default: 350000.00).") var yearLimit: MoneyOption?
-    @Flag(help: "Show the oldest 1,000 rows that are not finished.") var list = false
-    @Option(help: "End the unresolved row with this id, and send nothing.") var close: TransactionID?
-    @Option(help: "Reverse the unresolved payment with this id.") var reverse: TransactionID?
-    @Flag(help: "End the alert about missed events, after you have compared the books.") var closeGap = false
-    @OptionGroup var output: OutputOptions
-
-    private var workspace: Workspace { options.workspace }
 
     func run() async throws {
         let chosen = try options.chosen()
-        if list || closeGap || close != nil || reverse != nil {
-            return try inspect(workspace.cardFile(of: chosen.network))
-        }
-        guard let issuer = issuer ?? chosen.issuer else { throw FlagError("give --issuer HOST:PORT") }
+        guard let issuer = issuer ?? chosen.issuer else { throw Failure.usage("give --issuer HOST:PORT") }
         let admin = admin ?? chosen.admin ?? CardAddress(host: "127.0.0.1", port: 0)
-        var format = LogSink.Options()
-        format.format = try workspace.gatewayFile().logFormat
-        let sink = LogSink(descriptor: STDERR_FILENO, options: format)
-        defer { sink.flush() }
-        let log = Logger(label: "suanpan") { _ in AsyncLogHandler(sink: sink) }
         try await untilInterrupted {
-            try await service(of: chosen.network, at: issuer, log: log).run(admin: admin) {
+            try await CardLinkService.run(chosen.network, in: options.workspace, issuer: issuer, admin: admin) {
+                client in
+                try await yearLimit?.minorUnits(in: client.currency(of: chosen.network), flag: "--year-limit")
+                    ?? 35_000_000
+            } ready: {
                 Supervisor.report(ChildReport(address: "http://\($0)"))
             }
         }
     }
+}
 
-    private func service(of network: ParticipantID, at issuer: CardAddress, log: Logger) async throws -> CardLinkService
-    {
-        let (workspace, name) = (workspace, Certificates.name(of: network))
-        // The link may start before the nodes.
-        let client = try SuanpanClient(
-            topology: TopologyFile.topology(path: workspace.topologyFile),
-            identities: [Access.identity(name, workspace)])
-        var limit: UInt64 = 35_000_000
-        if let yearLimit {
-            limit = try await yearLimit.minorUnits(
-                in: client.currency(of: network, in: workspace), flag: "--year-limit")
-        }
-        try await workspace.lockCardFile(of: network)
-        return try await onThread { [limit] in
-            try workspace.certifyIssuer(of: network)
-            let issuer = CardLinkService.Issuer(address: issuer, name: Certificates.issuerName(of: network)) {
-                try workspace.credentials(name, of: "card-link-\(network)")
-            }
-            return try CardLinkService(
-                network: network, yearLimit: limit, path: workspace.cardFile(of: network), client: client,
-                issuer: issuer,
-                log: log)
-        }
-    }
+struct CardLinkList: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "Show the oldest 1,000 rows that are not finished.",
+        discussion: """
+            Example:
+              suanpan gateway card-link list
+            """)
 
-    private func inspect(_ path: String) throws {
+    @OptionGroup var options: CardFileOptions
+
+    func run() throws { try options.show { _ in } }
+}
+
+struct CardLinkClose: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "close", abstract: "End an unresolved row, and send nothing.",
+        discussion: """
+            Example:
+              suanpan gateway card-link close 3006-1-20261123-7 || echo "no such row"
+            """)
+
+    @Argument(help: "The id of an unresolved row.") var id: TransactionID
+    @OptionGroup var options: CardFileOptions
+
+    func run() throws { try options.show { try $0.resolve(id, reverses: false) } }
+}
+
+struct CardLinkReverse: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "reverse", abstract: "Reverse an unresolved payment at its issuer.",
+        discussion: """
+            Example:
+              suanpan gateway card-link reverse 3006-1-20261123-7 || echo "no such row"
+            """)
+
+    @Argument(help: "The id of an unresolved row.") var id: TransactionID
+    @OptionGroup var options: CardFileOptions
+
+    func run() throws { try options.show { try $0.resolve(id, reverses: true) } }
+}
+
+struct CardLinkCloseGap: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "close-gap", abstract: "End the alert about missed events, after you have compared the books.",
+        discussion: """
+            Example:
+              suanpan gateway card-link close-gap
+            """)
+
+    @OptionGroup var options: CardFileOptions
+
+    func run() throws { try options.show { try $0.closeGap() } }
+}
+
+struct CardFileOptions: ParsableArguments {
+    @OptionGroup var link: CardNetworkOptions
+    @OptionGroup var output: OutputOptions
+
+    /// Shows the rows that are not finished after a change.
+    func show(after change: (CardFile) throws -> Void) throws {
         struct Row: Encodable {
             let id, state, since, currency: String
             let amount: UInt64
             let original: String?
         }
-        guard FileStore.exists(path) else { throw LaunchError.failed("there is no \(path): no link has run here") }
+        let path = try link.workspace.cardFile(of: link.chosen().network)
+        guard FileStore.exists(path) else { throw Failure(.notFound, "there is no \(path): no link has run here") }
         let file = try CardFile(path: path)
-        if let close { try file.resolve(close, reverses: false) }
-        if let reverse { try file.resolve(reverse, reverses: true) }
-        if closeGap { try file.closeGap() }
+        try change(file)
         let open = try file.unfinished(limit: 1_000)
         let rows = open.map {
             Row(
@@ -133,7 +169,7 @@ struct GatewayCardLink: AsyncParsableCommand {
             [$0.id, $0.state, $0.since, "\($1.record.money)", $0.original ?? "-"]
         }
         let table = Table(["id", "state", "since", "amount", "refund of"], rows: cells)
-        let gap = try file.hasGap() ? "the link has missed events: compare the books, and then give --close-gap\n" : ""
+        let gap = try file.hasGap() ? "the link has missed events: compare the books, and then run 'close-gap'\n" : ""
         output.render(rows, text: gap + (rows.isEmpty ? "all card payments and refunds are finished" : table.text))
     }
 }

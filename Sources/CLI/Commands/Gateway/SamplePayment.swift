@@ -1,8 +1,8 @@
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanConfiguration
-import SuanpanLocalCluster
 import SuanpanText
+import SuanpanWorkspace
 
 /// A payment of CNY 52.00 between the two banks that the gateway of a new cluster has.
 struct SamplePayment {

@@ -2,7 +2,6 @@ import ArgumentParser
 import Glibc
 import SuanpanClearingModel
 import SuanpanConfiguration
-import SuanpanLocalCluster
 
 struct GenerateCompose: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,5 @@
 import ArgumentParser
 import SuanpanConfiguration
-import SuanpanLocalCluster
 
 // The files for monitoring belong together, so they have one folder.
 
@@ -42,7 +41,7 @@ struct GenerateAlerts: ParsableCommand {
             template: "monitoring/alerts.yml",
             [
                 "cluster": topology.cluster, "version": Suanpan.configuration.version,
-                "isHere": topology.isOneMachine, "dir": workspace.hasCluster ? workspace.flagForOthers : "",
+                "isHere": topology.isOneMachine, "dir": workspace.hasCluster ? workspace.dirOption : "",
             ])
         try options.write([file], folder: "monitoring")
     }

@@ -4,7 +4,8 @@ import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanEmbedded
-import SuanpanLocalCluster
+import SuanpanFiles
+import SuanpanWorkspace
 
 /// A file that `suanpan cluster generate` writes.
 struct GeneratedFile {
@@ -41,9 +42,9 @@ struct GenerateOptions: ParsableArguments {
     }
 
     func read() throws -> ClusterTopology {
-        guard topology == nil || location.dir == nil else { throw FlagError("give --dir or --topology, not both") }
+        guard topology == nil || location.dir == nil else { throw Failure.usage("give --dir or --topology, not both") }
         guard topology != nil || workspace.hasCluster else {
-            throw LaunchError.configuration(
+            throw Failure.configuration(
                 "there is no cluster in \(workspace.root): 'suanpan cluster create' makes one. To use another cluster, "
                     + "name it with --dir, or its topology.yaml with --topology")
         }
@@ -56,7 +57,7 @@ struct GenerateOptions: ParsableArguments {
     func write(_ files: [GeneratedFile], folder: String) throws {
         let folder = output ?? folder
         if let old = files.first(where: { access("\(folder)/\($0.name)", F_OK) == 0 }) {
-            throw FlagError("\(folder)/\(old.name) exists already: remove it, or name another folder with --output")
+            throw Failure.usage("\(folder)/\(old.name) exists already: remove it, or name another folder with --output")
         }
         for file in files {
             let path = "\(folder)/\(file.name)"

@@ -2,7 +2,6 @@ import ArgumentParser
 import SuanpanClearingModel
 import SuanpanConfiguration
 import SuanpanEmbedded
-import SuanpanLocalCluster
 
 struct GenerateSystemd: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,12 @@
 import ArgumentParser
 import ServiceLifecycle
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanExperiments
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanWorkload
+import SuanpanWorkspace
 import Synchronization
 
 struct LoadCommand: AsyncParsableCommand {
@@ -73,7 +75,7 @@ struct LoadCommand: AsyncParsableCommand {
         for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
         output.render(result)
         if let unserved = result.unserved {
-            let reason = result.refusal ?? "'suanpan cluster status\(location.workspace.flag)' shows what is wrong now"
+            let reason = result.refusal ?? "'suanpan cluster status' shows what is wrong now"
             Terminal.note("\(unserved); \(reason)")
         }
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }
@@ -123,7 +125,8 @@ struct LoadCommand: AsyncParsableCommand {
         var load = try await location.workspace.loadConfiguration(plan: plan, asBureau: connections != nil)
         let nodes = load.topology.nodes.count
         if let connections, connections < nodes {
-            throw FlagError("--connections \(connections): give \(nodes) or more, any of the \(nodes) nodes may lead")
+            throw Failure.usage(
+                "--connections \(connections): give \(nodes) or more, any of the \(nodes) nodes may lead")
         }
         load.mix = try mix ?? usualMix(location.workspace)
         load.credits = credits
@@ -142,15 +145,17 @@ struct LoadCommand: AsyncParsableCommand {
         return load
     }
 
-    private func plan() throws(FlagError) -> LoadPlan {
-        guard !(max && rate != nil) else { throw FlagError("give --rate or --max, not both") }
-        if inFlight != nil, !max { throw FlagError("--in-flight goes with --max: at a rate, payments leave when due") }
+    private func plan() throws(Failure) -> LoadPlan {
+        guard !(max && rate != nil) else { throw Failure.usage("give --rate or --max, not both") }
+        if inFlight != nil, !max {
+            throw Failure.usage("--in-flight goes with --max: at a rate, payments leave when due")
+        }
         let seconds = duration.seconds
         guard let plan = max ? .maximum(seconds: seconds) : LoadPlan(rate ?? "10000", seconds: seconds) else {
-            throw FlagError("--rate '\(rate ?? "")': give payments per second, or steps as in 20000:30s,80000:30s")
+            throw Failure.usage("--rate '\(rate ?? "")': give payments per second, or steps as in 20000:30s,80000:30s")
         }
         if let warmUp, warmUp.seconds >= plan.totalSeconds {
-            throw FlagError("--warm-up '\(warmUp)': give a time shorter than the load, as in 5s")
+            throw Failure.usage("--warm-up '\(warmUp)': give a time shorter than the load, as in 5s")
         }
         return plan
     }
@@ -159,7 +164,7 @@ struct LoadCommand: AsyncParsableCommand {
     private func usualMix(_ workspace: Workspace) throws -> LoadMix {
         let state = try workspace.state()
         // If the nodes are on other machines, nobody has started banks.
-        guard state.hasBanks, let now = try workspace.supervision(), !now.isElsewhere else {
+        guard state.hasBanks, let now = try workspace.supervision(), workspace.admin.processes != nil else {
             Terminal.note("mix: transfers, without authorisation, because this cluster has no simulated banks")
             return .transfers
         }
@@ -167,7 +172,7 @@ struct LoadCommand: AsyncParsableCommand {
         if now["banks"]?.isRunning != true {
             Terminal.note(
                 "these banks are stopped. Unless you run 'suanpan simulate bank', start them: "
-                    + "suanpan cluster restart banks\(workspace.flag)")
+                    + "suanpan cluster restart banks")
         }
         return .clearing
     }

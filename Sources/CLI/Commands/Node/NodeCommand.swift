@@ -1,6 +1,5 @@
 import ArgumentParser
 import Logging
-import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanNode
 import SuanpanText

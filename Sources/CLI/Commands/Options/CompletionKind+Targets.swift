@@ -1,5 +1,5 @@
 import ArgumentParser
-import SuanpanLocalCluster
+import SuanpanWorkspace
 
 extension CompletionKind {
     /// The nodes of the cluster for `cluster kill` and similar commands. The other targets have a colon, and bash

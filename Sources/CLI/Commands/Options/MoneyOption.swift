@@ -1,6 +1,6 @@
 import ArgumentParser
 import SuanpanClearingModel
-import SuanpanLocalCluster
+import SuanpanCommandSupport
 import SuanpanText
 
 /// An amount on the command line, as in `52.00`. Its value depends on the currency, which may be known only later.
@@ -17,14 +17,14 @@ struct MoneyOption: ExpressibleByArgument {
     ///   - range: the default is what a payment can have.
     func minorUnits(
         in currency: UInt16, flag: String = "--amount", range: ClosedRange<UInt64> = 1...Limits.maximumAmount
-    ) throws(FlagError) -> UInt64 {
+    ) throws(Failure) -> UInt64 {
         guard let code = CurrencyCode(number: currency) else {
-            throw FlagError("\(flag) \(text): ISO 4217 has no currency \(currency), so its decimals are unknown")
+            throw Failure.usage("\(flag) \(text): ISO 4217 has no currency \(currency), so its decimals are unknown")
         }
         do {
             return try Money.minorUnits(text, in: code, range: range)
         } catch {
-            throw FlagError("\(flag) \(text): \(error)")
+            throw Failure.usage("\(flag) \(text): \(error)")
         }
     }
 }
@@ -44,9 +44,9 @@ struct CurrencyOption: ExpressibleByArgument {
     /// Throws an error if the user has named another currency than the only possible one.
     ///
     /// - Parameter owner: what has this currency, as in `participant 17`.
-    func require(_ currency: UInt16, of owner: String, flag: String = "--currency") throws(FlagError) {
+    func require(_ currency: UInt16, of owner: String, flag: String = "--currency") throws(Failure) {
         guard number != currency else { return }
-        throw FlagError(
+        throw Failure.usage(
             "\(flag) \(code.letters): \(owner) has the currency \(Money.letters(currency)): correct the amount and "
                 + "the currency")
     }

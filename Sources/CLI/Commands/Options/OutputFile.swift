@@ -1,10 +1,10 @@
 import Glibc
-import SuanpanLocalCluster
+import SuanpanCommandSupport
 
 /// A file that the user has named for a result.
 enum OutputFile {
     /// Throws an error if a result cannot be written to `path`, so that this is found before the work. Changes nothing.
-    static func requireWritable(_ path: String?, flag: String) throws(FlagError) {
+    static func requireWritable(_ path: String?, flag: String) throws(Failure) {
         guard let path else { return }
         let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
         var code: Int32 = 0
@@ -13,12 +13,12 @@ enum OutputFile {
         } else if access(access(path, F_OK) == 0 ? path : folder, W_OK) != 0 {
             code = errno
         }
-        if code != 0 { throw FlagError("--\(flag) \(path) cannot be written: \(String(cString: strerror(code)))") }
+        if code != 0 { throw Failure.usage("--\(flag) \(path) cannot be written: \(String(cString: strerror(code)))") }
     }
 
     static func write(_ text: String, to path: String) throws {
-        guard let file = fopen(path, "w") else { throw LaunchError.file(path: path, action: "create", code: errno) }
+        guard let file = fopen(path, "w") else { throw Failure.file(path: path, action: "create", code: errno) }
         let written = fputs(text, file)
-        guard written >= 0, fclose(file) == 0 else { throw LaunchError.file(path: path, action: "write", code: errno) }
+        guard written >= 0, fclose(file) == 0 else { throw Failure.file(path: path, action: "write", code: errno) }
     }
 }

@@ -15,6 +15,6 @@ struct OutputOptions: ParsableArguments {
 
     /// For a result whose text needs more than its JSON has, such as the names of participants.
     func render(_ result: some Encodable, text: @autoclosure () -> String) {
-        if json { Terminal.out(lines: JSON.bytes(result) + [UInt8(ascii: "\n")]) } else { Terminal.out(text()) }
+        if json { Terminal.out(lines: JSON.bytes(result) + [UInt8(ascii: "\n")]) } else { Terminal.say(text()) }
     }
 }

@@ -1,7 +1,10 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanLocalCluster
+import SuanpanCommandSupport
+import SuanpanSupervisor
 import SuanpanWire
+import SuanpanWorkspace
 
 /// A participant on the command line: its id, name, BIC, or member id as in `CNAPS:102100099996`.
 struct ParticipantOption: ExpressibleByArgument {
@@ -19,14 +22,14 @@ struct ParticipantOption: ExpressibleByArgument {
     /// - Parameter flag: the option's name, for errors.
     func id(in workspace: Workspace, flag: String = "participant") async throws -> ParticipantID {
         if let id = try ParticipantNames.id(in: text, flag: flag) { return id }
-        let client = try Access.asAnybody(workspace)
+        let client = try workspace.admin.asAnybody()
         defer { client.close() }
         let profiles: [ParticipantProfile]
         do {
             profiles = try await client.profiles()
         } catch {
             // A usage error, because exit code 1 would say that an earlier try of the same payment was rejected too.
-            throw FlagError("\(flag) '\(text)' cannot be looked up in the directory (\(error)): give the id")
+            throw Failure.usage("\(flag) '\(text)' cannot be looked up in the directory (\(error)): give the id")
         }
         return try ParticipantNames(profiles).participant(text, flag: flag)
     }
@@ -36,7 +39,7 @@ extension ParticipantNames {
     /// The names of these participants, to show them. There are none if the directory does not reply soon: payments
     /// do not depend on it.
     init(of ids: [ParticipantID], in workspace: Workspace) async {
-        guard !ids.isEmpty, let client = try? Access.asAnybody(workspace, timeout: .seconds(2)) else {
+        guard !ids.isEmpty, let client = try? workspace.admin.asAnybody(timeout: .seconds(2)) else {
             self.init([])
             return
         }

@@ -1,8 +1,9 @@
 import ArgumentParser
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanFiles
 import SuanpanOversight
+import SuanpanWorkspace
 
 /// `--archive`, for commands that have `--dir` already.
 struct ArchiveOption: ParsableArguments {

@@ -1,9 +1,11 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 struct BlockCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -33,10 +35,11 @@ struct BlockedAccountOptions: ParsableArguments {
     @Option(parsing: .unconditional, help: "The account's token, as alerts and traces show it.") var token: String?
 
     func block(_ scope: AccountBlock.Scope) async throws -> AccountBlock {
-        guard (account == nil) != (token == nil) else { throw FlagError("give either --account or --token") }
+        guard (account == nil) != (token == nil) else { throw Failure.usage("give either --account or --token") }
         let id = try await participant.id(in: location.workspace)
         guard let token = try account?.token(at: id, in: location.workspace) ?? token.flatMap(BlockFile.token) else {
-            throw FlagError("--token: give a number other than 0, or 0x and 16 digits; an account goes into --account")
+            throw Failure.usage(
+                "--token: give a number other than 0, or 0x and 16 digits; an account goes into --account")
         }
         return AccountBlock(participant: id, account: token, scope: scope)
     }
@@ -70,13 +73,12 @@ struct BlockRemove: AsyncParsableCommand {
 
     func run() async throws {
         let (workspace, change) = (target.location.workspace, try await target.block(.lifted))
-        let client = try Access.asOperator(workspace)
+        let client = try workspace.admin.asOperator()
         defer { client.close() }
         // Otherwise a typing error would look like a lifted block.
         let present = try await client.blocks()
         guard present.contains(where: { $0.participant == change.participant && $0.account == change.account }) else {
-            throw LaunchError.failed(
-                "this account is not blocked: 'suanpan oversight block list\(workspace.flag)' shows those that are")
+            throw Failure(.notFound, "this account is not blocked: 'suanpan oversight block list' shows those that are")
         }
         try await workspace.apply([.block(change)])
     }
@@ -84,7 +86,7 @@ struct BlockRemove: AsyncParsableCommand {
 
 struct BlockList: AsyncParsableCommand {
     private struct Row: Encodable {
-        let participant: UInt32
+        let participant: ParticipantID
         /// Signed, as the archive has it. Many readers of JSON would round a number.
         let accountToken: String
         let scope: String
@@ -103,14 +105,14 @@ struct BlockList: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        if csv, output.json { throw FlagError("give --csv or --json, not both") }
-        let client = try Access.asRegulator(location.workspace)
+        if csv, output.json { throw Failure.usage("give --csv or --json, not both") }
+        let client = try location.workspace.admin.asRegulator()
         defer { client.close() }
         let blocks = try await client.blocks()
         if csv { return Terminal.out(BlockFile.csv(blocks)) }
         let rows = blocks.map {
             Row(
-                participant: $0.participant.rawValue, accountToken: "\(Int64(bitPattern: $0.account))",
+                participant: $0.participant, accountToken: "\(Int64(bitPattern: $0.account))",
                 scope: "\($0.scope)")
         }
         let table = Table(
@@ -137,12 +139,12 @@ struct BlockImport: AsyncParsableCommand {
     func run() async throws {
         let workspace = location.workspace
         let blocks = try BlockFile.read(path: file) { try workspace.accountKey() }
-        let client = try Access.asOperator(workspace)
+        let client = try workspace.admin.asOperator()
         defer { client.close() }
         // A long file takes several requests, so the directory alone would refuse only a part of it.
         let known = Set(try await client.allParticipants().map(\.id))
         if let unknown = blocks.first(where: { !known.contains($0.participant) })?.participant {
-            throw LaunchError.failed("\(file): there is no participant \(unknown). Nothing was imported")
+            throw Failure(.unknownParticipant, "\(file): there is no participant \(unknown). Nothing was imported")
         }
         let lifted = blocks.filter { $0.scope == .lifted }
         Terminal.out("\((blocks.count - lifted.count).counted("block")) to set, \(lifted.count.grouped) to lift")

@@ -1,9 +1,10 @@
 import ArgumentParser
 import ServiceLifecycle
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanOversight
+import SuanpanSupervisor
 import SuanpanText
 
 struct ExportCommand: AsyncParsableCommand {
@@ -26,26 +27,27 @@ struct ExportCommand: AsyncParsableCommand {
 
     private struct Line: Encodable {
         let event: String
-        var window: UInt32?
+        var window: WindowID?
         var outcomes: Int?
         var lagSeconds: Double?
         var gap: Gap?
     }
 
     func run() async throws {
-        guard !once || untilWindow == nil else { throw FlagError("give --once or --until-window, not both") }
-        let client = try Access.asRegulator(options.workspace)
+        guard !once || untilWindow == nil else { throw Failure.usage("give --once or --until-window, not both") }
+        let client = try options.workspace.admin.asRegulator()
         defer { client.close() }
         try await untilInterrupted {
             let exporter = try await Exporter(client, folder: options.folder, emit: show)
             if !once { Terminal.note("exporting to \(options.folder); Ctrl-C ends it") }
             do {
                 try await exporter.run(until: once ? .present : untilWindow.map { .window($0) })
-            } catch let error as OversightError {
+            } catch let error as Failure {
                 // Ctrl-C also ends DuckDB.
                 if Task.isShuttingDownGracefully { throw CancellationError() }
-                if case .invalid = error { throw error }
-                throw OversightError.invalid(
+                if error.code == .archive { throw error }
+                throw Failure(
+                    error.code,
                     "\(error)\nremove the cause, and export again: it goes on where it stopped")
             }
         }

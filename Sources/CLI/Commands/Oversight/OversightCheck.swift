@@ -1,6 +1,5 @@
 import ArgumentParser
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanOversight
 import SuanpanText
 
@@ -10,7 +9,7 @@ struct RuleOptions: ParsableArguments {
     func rules(of archive: Archive) throws -> [Rule] {
         let all = try archive.rules()
         if let unknown = rule.first(where: { !all.map(\.name).contains($0) }) {
-            throw FlagError("--rule '\(unknown)': give one of \(all.map(\.name).joined(separator: ", "))")
+            throw Failure.usage("--rule '\(unknown)': give one of \(all.map(\.name).joined(separator: ", "))")
         }
         return all.filter { rule.isEmpty || rule.contains($0.name) }
     }

@@ -1,23 +1,24 @@
 import ArgumentParser
 import FoundationEssentials
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanExperiments
-import SuanpanLocalCluster
 import SuanpanOversight
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkload
 
 /// Reads a file, and names it in every error.
 private func readFile<Value>(_ path: String, _ read: ([UInt8]) throws -> Value) throws -> Value {
     guard let data = FileManager.default.contents(atPath: path) else {
-        throw LaunchError.failed("cannot read \(path): give the path of a CSV file")
+        throw Failure(.invalidFile, "cannot read \(path): give the path of a CSV file")
     }
     do {
         return try read(Array(data))
     } catch let error as FileError {
-        throw LaunchError.failed("\(path), \(error)")
+        throw Failure(.invalidFile, "\(path), \(error)")
     }
 }
 
@@ -44,12 +45,12 @@ struct OversightReplay: AsyncParsableCommand {
         try OutputFile.requireWritable(key, flag: "key")
         let load = try await location.workspace.loadConfiguration(plan: .maximum(seconds: 1))
         let (sender, banks) = (load.population.instructing[0].participant, load.population.banks.map(\.participant))
-        let client = try Access.asParticipant(sender, location.workspace)
+        let client = try location.workspace.admin.asParticipant(sender)
         defer { client.close() }
         let first = try await client.newID(debtor: banks[0], instructing: sender)
         let number = load.population.participants.first { $0.id == sender }?.currency ?? Population.currency
         guard let currency = CurrencyCode(number: number) else {
-            throw LaunchError.failed("participant \(sender) has no currency of ISO 4217: use a generated cluster")
+            throw Failure(.notAllowed, "participant \(sender) has no currency of ISO 4217: use a generated cluster")
         }
         let replay = try readFile(file) { try Replay($0, banks: banks, currency: currency, first: first) }
         try OutputFile.write(replay.key.text, to: key)

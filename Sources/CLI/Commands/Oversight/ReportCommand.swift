@@ -1,8 +1,8 @@
 import ArgumentParser
 import SuanpanClearingModel
 import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanGatewayModel
-import SuanpanLocalCluster
 import SuanpanOversight
 import SuanpanText
 

@@ -1,7 +1,6 @@
 import ArgumentParser
 import Glibc
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanOversight
 
 struct SQLCommand: AsyncParsableCommand {
@@ -24,11 +23,10 @@ struct SQLCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        guard !csv || !output.json else { throw FlagError("give --csv or --json, not both") }
+        guard !csv || !output.json else { throw Failure.usage("give --csv or --json, not both") }
         let archive = try options.open(hashesAll: verify)
         if archive.completeWindows.isEmpty {
-            Terminal.note(
-                "no window is complete yet: run 'suanpan window cut-off\(options.workspace.flag)', and export")
+            Terminal.note("no window is complete yet: run 'suanpan window cut-off', and export")
         }
         let format = csv ? ["-csv", "-nullvalue", ""] : output.json ? ["-json"] : []
         guard let query else { try openShell(on: archive, format) }
@@ -39,13 +37,13 @@ struct SQLCommand: AsyncParsableCommand {
     /// DuckDB replaces this process, so that it has the terminal and Ctrl-C for itself.
     private func openShell(on archive: Archive, _ format: [String]) throws -> Never {
         guard let script = tmpfile(), fputs(archive.preamble, script) >= 0, fflush(script) == 0 else {
-            throw LaunchError.file(path: "a temporary file", action: "write", code: errno)
+            throw Failure.file(path: "a temporary file", action: "write", code: errno)
         }
         var none = sigset_t()
         pthread_sigmask(SIG_SETMASK, &none, nil)
         setenv("DUCKDB_AGENT_MODE", "0", 1)
         let arguments = [archive.duckDB.path, "-init", "/proc/self/fd/\(fileno(script))"] + format
         execv(archive.duckDB.path, arguments.map { strdup($0) } + [nil])
-        throw LaunchError.file(path: archive.duckDB.path, action: "run", code: errno)
+        throw Failure.file(path: archive.duckDB.path, action: "run", code: errno)
     }
 }

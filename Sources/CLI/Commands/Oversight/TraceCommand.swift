@@ -1,8 +1,8 @@
 import ArgumentParser
 import SuanpanClearingModel
 import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanGatewayModel
-import SuanpanLocalCluster
 import SuanpanOversight
 import SuanpanText
 
@@ -36,7 +36,7 @@ struct OversightTrace: AsyncParsableCommand {
         try OutputFile.requireWritable(accounts, flag: "accounts")
         // A notice of another case must not be sent along.
         if let notices, FileStore.names(notices)?.isEmpty == false {
-            throw FlagError("--notices \(notices) has files: name a new folder")
+            throw Failure.usage("--notices \(notices) has files: name a new folder")
         }
         let trace = try await bounds.trace(ids, in: archive.open())
         if let accounts { try OutputFile.write(trace.holdersCSV, to: accounts) }

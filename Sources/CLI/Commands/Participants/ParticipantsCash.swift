@@ -1,13 +1,15 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanSettlement
 import SuanpanSimulatedBanks
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 struct ParticipantsFund: PaymentRetry {
     static let configuration = CommandConfiguration(
@@ -59,7 +61,7 @@ struct CashOptions: ParsableArguments {
     func run(isWithdrawal: Bool) async throws {
         if let currency { _ = try amount.minorUnits(in: currency.number, flag: "amount") }
         let workspace = location.workspace
-        let reader = try Access.asRegulator(workspace)
+        let reader = try workspace.admin.asRegulator()
         defer { reader.close() }
         let participants = try await reader.allParticipants()
         let owner = try await owner(participant.id(in: workspace), among: participants)
@@ -68,7 +70,7 @@ struct CashOptions: ParsableArguments {
         try await requireCurrentBooks(reader)
         let known = try await earlier(amount, of: owner.id, isWithdrawal: isWithdrawal)
         let agent = try known?.record.id.instructing ?? Access.settlementAgent(of: participants, in: workspace)
-        let client = try Access.asParticipant(agent, workspace)
+        let client = try workspace.admin.asParticipant(agent)
         defer { client.close() }
         if let known { return try await submit(known, client, reader) }
         let today = try await client.payableDay(of: client.topology.slots.home(of: owner.id))
@@ -95,14 +97,12 @@ struct CashOptions: ParsableArguments {
             }
         } catch {
             // The ledger may have booked it, so this is no failure.
-            Terminal.note("transfer \(transfer.number): \(error). To continue: \(transfer.command(location.workspace))")
-            throw ExitCode(ExitStatus.unknown)
+            throw Failure(.outcomeUnknown, "transfer \(transfer.number): \(error). To continue: \(transfer.command)")
         }
         switch progress {
         case .moved(let moved): try await submit(moved, client, reader)
         case .open, .expired:
-            Terminal.note("transfer \(transfer.number): \(reason(transfer, result))")
-            throw ExitCode(ExitStatus.unknown)
+            throw Failure(.outcomeUnknown, "transfer \(transfer.number): \(reason(transfer, result))")
         case .ended(.accepted):
             let names = await ParticipantNames(of: [id], in: location.workspace)
             Terminal.out(
@@ -110,21 +110,25 @@ struct CashOptions: ParsableArguments {
                     + "\(record.money) (transfer \(transfer.number))")
         case .ended(let outcome):
             // The ledger has rejected the transfer, also if it does not say now what the participant has.
-            throw NotPaid(rejection(outcome, of: record.money, by: id, try? await reader.position(of: id)))
+            throw Failure(
+                .transferRefused, rejection(outcome, of: record.money, by: id, try? await reader.position(of: id)))
         }
     }
 
-    private func owner(_ participant: ParticipantID, among participants: [Participant]) throws(LaunchError)
+    private func owner(_ participant: ParticipantID, among participants: [Participant]) throws(Failure)
         -> Participant
     {
         guard let owner = participants.first(where: { $0.id == participant }) else {
-            throw .unknownParticipant(participant, in: location.workspace)
+            throw .unknownParticipant(participant)
         }
         if let sponsor = owner.id.sponsor {
-            throw .failed("participant \(participant) pays with the money of its sponsor: name participant \(sponsor)")
+            throw Failure(
+                .notAllowed,
+                "participant \(participant) pays with the money of its sponsor: name participant \(sponsor)")
         }
         guard owner.kind != .settlementAgent, owner.kind != .regulator else {
-            throw .failed(
+            throw Failure(
+                .notAllowed,
                 "participant \(participant) has no money at the settlement agent, because its kind is \(owner.kind)")
         }
         return owner
@@ -132,13 +136,13 @@ struct CashOptions: ParsableArguments {
 
     /// The whole workspace may be an older copy. Then only the ledger shows that the books lack windows.
     private func requireCurrentBooks(_ reader: SuanpanClient) async throws {
-        if location.workspace.isCentralBankDown {
-            throw LaunchError.failed(
-                "the central bank does not reply, and this command has moved no money: try again later")
+        if location.workspace.admin.processes?.isCentralBankDown == true {
+            throw Failure(
+                .unavailable, "the central bank does not reply, and this command has moved no money: try again later")
         }
         let settled = try await reader.windows().settled
         guard try location.workspace.centralBank().lastWindow < settled else { return }
-        throw LaunchError.configuration(
+        throw Failure.configuration(
             "\(location.workspace.centralBankFile) lacks window \(settled), which is settled: restore the newest file")
     }
 
@@ -148,13 +152,14 @@ struct CashOptions: ParsableArguments {
     {
         guard let transfer else { return nil }
         let known = try await location.workspace.atCentralBank { try $0.transfer(transfer) }
-        guard known.participant == participant.rawValue, known.amount == amount, known.isWithdrawal == isWithdrawal
+        guard known.participant == participant, known.amount == amount, known.isWithdrawal == isWithdrawal
         else {
-            throw FlagError("--transfer \(transfer) is another one: '\(known.command(location.workspace))'")
+            throw Failure.usage("--transfer \(transfer) is another one: '\(known.command)'")
         }
         // If the ledger has lost the refusal with its disks, it could book the transfer now.
         guard known.state != .refused else {
-            throw NotPaid(
+            throw Failure(
+                .transferRefused,
                 "transfer \(transfer) was refused, and no money has moved: leave out --transfer to begin a new one")
         }
         return known
@@ -164,15 +169,14 @@ struct CashOptions: ParsableArguments {
     private func rejection(_ outcome: Outcome, of amount: Money, by id: ParticipantID, _ position: PositionReply?)
         -> String
     {
-        let workspace = location.workspace
         switch outcome {
         case .insufficientFunds: return "participant \(id) cannot withdraw \(amount) now\(explanation(position))"
         case .debtorSuspended where position?.isInDefault == true:
             return "participant \(id) cannot withdraw, because it is in default: "
-                + "\(id.release(in: workspace)) allows it again"
+                + "\(id.endDefaultCommand) allows it again"
         case .debtorSuspended:
             return "participant \(id) cannot withdraw, because it is neither active nor closing: "
-                + "'suanpan participants set \(id) --status active\(workspace.flag)' allows it again"
+                + "'suanpan participants set \(id) --status active' allows it again"
         default: return "the ledger has rejected the transfer: \(outcome.name)"
         }
     }
@@ -198,12 +202,11 @@ struct CashOptions: ParsableArguments {
             case .expired: "the cluster no longer keeps the records of its day"
             }
         guard result == .expired else {
-            return "no outcome yet (\(reason)). Nothing is lost. To continue: \(transfer.command(location.workspace))"
+            return "no outcome yet (\(reason)). Nothing is lost. To continue: \(transfer.command)"
         }
-        let flag = location.workspace.flag
         return "\(reason), so nobody can say whether it was booked. "
-            + "'suanpan participants position \(transfer.participant)\(flag)' shows what the ledger has "
-            + "(prefunded and settled), and 'suanpan simulate central-bank\(flag)' what it must have"
+            + "'suanpan participants position \(transfer.participant)' shows what the ledger has "
+            + "(prefunded and settled), and 'suanpan simulate central-bank' what it must have"
     }
 }
 
@@ -216,16 +219,15 @@ extension CentralBank {
             return try open(amount, of: owner, by: agent, isWithdrawal: isWithdrawal, on: day, at: Clocks.wall())
         } catch {
             guard case .notFinished = error else { throw error }
-            Terminal.note("suanpan: \(error)")
-            throw ExitCode(ExitStatus.unknown)
+            throw Failure(.outcomeUnknown, "\(error)")
         }
     }
 }
 
 extension CentralBank.Transfer {
     /// The command that continues this transfer.
-    func command(_ workspace: Workspace) -> String {
+    var command: String {
         "suanpan participants \(isWithdrawal ? "withdraw" : "fund") \(participant) \(record.money.decimal) "
-            + "--transfer \(number)\(workspace.flag)"
+            + "--transfer \(number)"
     }
 }

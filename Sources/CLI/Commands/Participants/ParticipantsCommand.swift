@@ -1,10 +1,12 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanSimulatedBanks
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 struct ParticipantsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -17,22 +19,23 @@ struct ParticipantsCommand: ParsableCommand {
               suanpan participants list
             """,
         subcommands: [
-            ParticipantsImport.self, ParticipantsList.self, ParticipantsSet.self, ParticipantsFund.self,
-            ParticipantsWithdraw.self, ParticipantsReservations.self, PositionCommand.self,
+            ParticipantsImport.self, ParticipantsList.self, ParticipantsSet.self, ParticipantsCertify.self,
+            ParticipantsEndDefault.self, ParticipantsFund.self,
+            ParticipantsWithdraw.self, ParticipantsReservations.self, CancelReservations.self, PositionCommand.self,
         ])
 }
 
 extension Workspace {
     /// Sends changes, and waits until every shard uses them. Once the directory has them, the command has succeeded.
     func apply(_ changes: [DirectoryChange]) async throws {
-        let version = try await change(changes)
-        guard let behind = try await shards(behind: version) else {
+        let version = try await admin.change(changes)
+        guard let behind = try await admin.shards(behind: version) else {
             return Terminal.out("changed, and applied by every shard (directory version \(version))")
         }
         Terminal.out("changed (directory version \(version))")
         Terminal.note(
             "not yet in use in \(behind): a shard fetches the change once it has a leader. "
-                + "See 'suanpan cluster status\(flag)'")
+                + "See 'suanpan cluster status'")
     }
 }
 
@@ -72,7 +75,7 @@ struct ParticipantsImport: AsyncParsableCommand {
     func run() async throws {
         var contents = try DirectoryFile(path: file) { try location.workspace.accountKey() }
         let workspace = location.workspace
-        let client = try Access.asOperator(workspace)
+        let client = try workspace.admin.asOperator()
         defer { client.close() }
         let (participants, permissions) = try await (client.allParticipants(), client.permissions())
         let merchants = try await contents.hasMerchants ? client.merchants() : []
@@ -90,7 +93,7 @@ struct ParticipantsImport: AsyncParsableCommand {
         if dryRun { return Terminal.note("nothing was imported, because of --dry-run") }
         // Merchants do not reach the shards.
         guard contents.hasMerchants else { return try await workspace.apply(contents.changes) }
-        try await workspace.change(contents.changes)
+        try await workspace.admin.change(contents.changes)
         Terminal.out("imported \(contents.changes.count.counted("merchant"))")
     }
 }
@@ -118,8 +121,8 @@ struct ParticipantsList: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        if csv, output.json { throw FlagError("give --csv or --json, not both") }
-        let client = try Access.asRegulator(location.workspace)
+        if csv, output.json { throw Failure.usage("give --csv or --json, not both") }
+        let client = try location.workspace.admin.asRegulator()
         defer { client.close() }
         let profiles = try await client.profiles()
         let tables = DirectoryTables(names: ParticipantNames(profiles))
@@ -133,7 +136,7 @@ struct ParticipantsList: AsyncParsableCommand {
             return show(tables.permissions(permissions, among: participants), DirectoryFile.csv(permissions))
         }
         if csv, try await !client.blocks().isEmpty {
-            Terminal.note("blocks are not in this file: 'suanpan oversight block list --csv\(location.workspace.flag)'")
+            Terminal.note("blocks are not in this file: 'suanpan oversight block list --csv'")
         }
         show(
             subject == .profiles ? tables.profiles(participants) : tables.participants(participants),
@@ -210,24 +213,18 @@ struct ParticipantsSet: AsyncParsableCommand {
         help: ArgumentHelp(
             "How long it may take to respond to an authorisation request, as in 2s.", valueName: "duration"))
     var responseTimeout: DurationOption?
-    @Flag(help: "Issue a certificate into the workspace, so that it can instruct from here.")
-    var certificate = false
-    @Flag(help: "End its default, after it has repaid what its collateral covered.") var endDefault = false
 
     func run() async throws {
         let changesParticipant = status != nil || netDebitCap != nil || responseTimeout != nil
         let changesProfile = name != nil || bic != nil || memberID != nil
-        guard changesParticipant || changesProfile || endDefault || certificate else {
-            throw FlagError("nothing to set: give an option such as --name, --status or --net-debit-cap")
+        guard changesParticipant || changesProfile else {
+            throw Failure.usage("nothing to set: give an option such as --name, --status or --net-debit-cap")
         }
         let workspace = location.workspace
-        let id = try await participant.id(in: workspace)
-        let client = try Access.asOperator(workspace)
+        var changed = try await participant.entry(in: workspace)
+        let id = changed.id
+        let client = try workspace.admin.asOperator()
         defer { client.close() }
-        guard var changed = try await client.allParticipants().first(where: { $0.id == id }) else {
-            throw LaunchError.failed(
-                "there is no participant \(id): 'suanpan participants import FILE\(workspace.flag)' adds one")
-        }
         try currency?.require(changed.currency, of: "participant \(id)")
         changed.status = status ?? changed.status
         // In units of 100 ms.
@@ -238,21 +235,15 @@ struct ParticipantsSet: AsyncParsableCommand {
         }
         var changes: [DirectoryChange] = changesParticipant ? [.participant(changed)] : []
         if changesProfile { changes.append(.profile(try await profile(of: id, was: client.profile(of: id)))) }
-        if endDefault { changes.append(.defaulted(id, false)) }
-        if certificate {
-            try workspace.certificates.issue(participant: id, cluster: try workspace.topology().cluster)
-            Terminal.out("issued \(workspace.certificates.certificate(Certificates.name(of: id)))")
-            if changes.isEmpty { return }
-        }
         try await workspace.apply(changes)
-        if changed.isInDefault, !endDefault {
-            Terminal.note("participant \(id) stays in default until \(id.release(in: workspace))")
+        if changed.isInDefault {
+            Terminal.note("participant \(id) stays in default until \(id.endDefaultCommand)")
         }
     }
 
-    private func profile(of id: ParticipantID, was old: ParticipantProfile?) throws(FlagError) -> ParticipantProfile {
+    private func profile(of id: ParticipantID, was old: ParticipantProfile?) throws(Failure) -> ParticipantProfile {
         guard let name = name ?? old?.name else {
-            throw FlagError("participant \(id) has no name yet: give --name too")
+            throw Failure.usage("participant \(id) has no name yet: give --name too")
         }
         var profile = old ?? ParticipantProfile(participant: id, name: name)
         profile.name = name
@@ -260,11 +251,58 @@ struct ParticipantsSet: AsyncParsableCommand {
         if let memberID {
             let parts = memberID.split(separator: ":").map(String.init)
             guard memberID.isEmpty || parts.count == 2 else {
-                throw FlagError("--member-id '\(memberID)': give the clearing system too, as in CNAPS:102100099996")
+                throw Failure.usage("--member-id '\(memberID)': give the clearing system too, as in CNAPS:102100099996")
             }
             (profile.clearingSystem, profile.memberID) = (parts.first ?? "", parts.last ?? "")
         }
-        if let reason = profile.inputError { throw FlagError(reason) }
+        if let reason = profile.inputError { throw Failure.usage(reason) }
         return profile
+    }
+}
+
+struct ParticipantsCertify: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "certify", abstract: "Issue a participant's certificate into the workspace.",
+        discussion: """
+            Example:
+              suanpan participants certify 29
+            """)
+
+    @OptionGroup var location: WorkspaceOptions
+    @Argument(help: "The participant: its id, name, BIC or member id.") var participant: ParticipantOption
+
+    func run() async throws {
+        let workspace = location.workspace
+        let id = try await participant.entry(in: workspace).id
+        try workspace.certificates.issue(participant: id, cluster: try workspace.topology().cluster)
+        Terminal.out("issued \(workspace.certificates.certificate(Certificates.name(of: id)))")
+    }
+}
+
+struct ParticipantsEndDefault: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "end-default",
+        abstract: "End a default, after the participant has repaid what its collateral covered.",
+        discussion: """
+            Example:
+              suanpan participants end-default 17
+            """)
+
+    @OptionGroup var location: WorkspaceOptions
+    @Argument(help: "The participant: its id, name, BIC or member id.") var participant: ParticipantOption
+
+    func run() async throws {
+        try await location.workspace.apply([.defaulted(participant.entry(in: location.workspace).id, false)])
+    }
+}
+
+extension ParticipantOption {
+    /// The participant as the directory has it.
+    fileprivate func entry(in workspace: Workspace) async throws -> Participant {
+        let id = try await id(in: workspace)
+        let client = try workspace.admin.asOperator()
+        defer { client.close() }
+        if let known = try await client.allParticipants().first(where: { $0.id == id }) { return known }
+        throw Failure(.unknownParticipant, "there is no participant \(id): 'suanpan participants import FILE' adds one")
     }
 }

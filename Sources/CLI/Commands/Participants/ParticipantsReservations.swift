@@ -1,32 +1,51 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanSettlement
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
 
 struct ParticipantsReservations: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "reservations", abstract: "Show or cancel the open reservations of a debtor.",
+        commandName: "reservations", abstract: "Show the open reservations of a debtor.",
         discussion: """
-            --cancel voids the reservations that wait for the creditor's authorisation, with the operator's \
+            Example:
+              suanpan participants reservations 17
+            """)
+
+    @OptionGroup var options: ReservationOptions
+
+    func run() async throws { try await options.run(cancel: false) }
+}
+
+struct CancelReservations: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "cancel-reservations", abstract: "Cancel the open reservations of a debtor.",
+        discussion: """
+            It voids the reservations that wait for the creditor's authorisation, with the operator's \
             certificate. Those that wait for the debtor's own authorisation stay: it can decline them.
 
             Exit codes: 0 done, 2 some outcomes are unknown: run the command again.
 
-            Examples:
-              suanpan participants reservations 17
-              suanpan participants reservations 17 --instructing 1 --cancel
+            Example:
+              suanpan participants cancel-reservations 17 --instructing 1
             """)
+
+    @OptionGroup var options: ReservationOptions
+
+    func run() async throws { try await options.run(cancel: true) }
+}
+
+struct ReservationOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The debtor: its id, name, BIC or member id.") var participant: ParticipantOption
     @Option(help: "Only the reservations that this participant has instructed.") var instructing: ParticipantOption?
     @Option(help: "Only the reservation with this id.") var id: TransactionID?
-    @Flag(help: "Cancel them.") var cancel = false
     @Flag(help: "Print a line of JSON for each reservation.") var json = false
 
-    func run() async throws {
+    func run(cancel: Bool) async throws {
         let debtor = try await participant.id(in: location.workspace)
         let instructing = try await instructing?.id(in: location.workspace, flag: "--instructing")
         let (reservations, currency) = try await openReservations(of: debtor)
@@ -36,7 +55,7 @@ struct ParticipantsReservations: AsyncParsableCommand {
         }
         guard cancel else { return show(open, as: "reserved", in: currency) }
         let records = open.filter { $0.payment.authorisedBy == .creditor }.map(\.payment.cancelling)
-        let client = try Access.asOperator(location.workspace)
+        let client = try location.workspace.admin.asOperator()
         defer { client.close() }
         var ended: [FeedLine] = []
         for (record, completion) in zip(records, try await client.submit(records)) {
@@ -57,12 +76,12 @@ struct ParticipantsReservations: AsyncParsableCommand {
     /// In log order. Of the past, a subscription delivers only the reservations that are still open.
     private func openReservations(of debtor: ParticipantID) async throws -> (lines: [FeedLine], currency: UInt16) {
         let workspace = location.workspace
-        let reader = try Access.asRegulator(workspace)
+        let reader = try workspace.admin.asRegulator()
         defer { reader.close() }
-        let position = try await workspace.query { try await reader.position(of: debtor) }
-        guard position.status != nil else { throw LaunchError.unknownParticipant(debtor, in: workspace) }
+        let position = try await querying { try await reader.position(of: debtor) }
+        guard position.status != nil else { throw Failure.unknownParticipant(debtor) }
         let open = try await reader.pastPayments(
-            of: debtor, [.reservations, .debits], from: [position.shard], in: workspace, into: OpenReservations()
+            of: debtor, [.reservations, .debits], from: [position.shard], into: OpenReservations()
         ) { $0.receive($1) }
         return (open.collected.lines, position.currency)
     }

@@ -1,9 +1,12 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanLocalCluster
+import SuanpanCommandSupport
 import SuanpanSettlement
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 struct PositionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -41,11 +44,11 @@ struct PositionCommand: AsyncParsableCommand {
 
     func run() async throws {
         let participant = try await participant.id(in: location.workspace)
-        let client = try Access.asRegulator(location.workspace, timeout: timeout.duration)
+        let client = try location.workspace.admin.asRegulator(timeout: timeout.duration)
         defer { client.close() }
         let reply = try await client.position(of: participant)
         guard let status = reply.status else {
-            throw LaunchError.unknownParticipant(participant, in: location.workspace)
+            throw Failure.unknownParticipant(participant)
         }
         let result = Result(
             participant: participant, shard: reply.shard, status: "\(status)", inDefault: reply.isInDefault,

@@ -1,6 +1,6 @@
 import ArgumentParser
 import SuanpanClearingModel
-import SuanpanLocalCluster
+import SuanpanWorkspace
 
 /// An account number, as in `0012345678`, or an IBAN. Records have only its token.
 struct AccountOption: ExpressibleByArgument {

@@ -2,7 +2,6 @@ import ArgumentParser
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanGatewayModel
-import SuanpanLocalCluster
 import SuanpanText
 
 struct PayCommand: PaymentRetry {
@@ -76,7 +75,7 @@ struct PayCommand: PaymentRetry {
             debtor?.id(in: workspace, flag: "--debtor"), creditor?.id(in: workspace, flag: "--creditor")
         )
         guard let debtor = id?.debtor ?? debtor, let creditor, let amount else {
-            throw FlagError("missing: \(missing.joined(separator: ", "))\n\(Self.example)\(workspace.flag)")
+            throw Failure.usage("missing: \(missing.joined(separator: ", "))\n\(Self.example)")
         }
         let named = try await instructing?.id(in: workspace, flag: "--instructing")
         let instructing = id?.instructing ?? named ?? ParticipantID(1)
@@ -97,7 +96,7 @@ struct PayCommand: PaymentRetry {
             guard
                 try await reader.allParticipants().contains(where: { $0.id == debtor && $0.kind == .crossBorderGateway }
                 )
-            else { throw FlagError("--card: participant \(debtor) is no card network; a new cluster's is 3006") }
+            else { throw Failure.usage("--card: participant \(debtor) is no card network; a new cluster's is 3006") }
             payment.debtorAccount = try workspace.accountKey().token(of: card, at: debtor)
         }
         if authorise || authoriseCreditor || card != nil {
@@ -114,25 +113,25 @@ struct PayCommand: PaymentRetry {
         try await options.finish(options.pay(payment, with: client, isRepeated: isRepeated, wait: wait))
     }
 
-    private func checkOptions() throws(FlagError) {
+    private func checkOptions() throws(Failure) {
         if id != nil, debtor != nil || instructing != nil {
-            throw FlagError(
+            throw Failure.usage(
                 "--id names the debtor and the instructing participant: leave out --debtor and --instructing")
         }
         if agreement != nil, kind ?? .agreementDebit != .agreementDebit {
-            throw FlagError("--agreement goes with --kind agreementDebit")
+            throw Failure.usage("--agreement goes with --kind agreementDebit")
         }
         if let currency { _ = try amount?.minorUnits(in: currency.number) }
         if let card, card.isCardNumber || !card.isAccountNumber {
-            throw FlagError("--card: give the card network's token, as in tok_visitor, and never a card number")
+            throw Failure.usage("--card: give the card network's token, as in tok_visitor, and never a card number")
         }
-        if card != nil, account != nil { throw FlagError("give --card or --account, not both") }
+        if card != nil, account != nil { throw Failure.usage("give --card or --account, not both") }
         if card != nil, authoriseCreditor {
-            throw FlagError("the issuer authorises --card: leave out --authorise-creditor")
+            throw Failure.usage("the issuer authorises --card: leave out --authorise-creditor")
         }
-        if authorise, authoriseCreditor { throw FlagError("give --authorise or --authorise-creditor, not both") }
+        if authorise, authoriseCreditor { throw Failure.usage("give --authorise or --authorise-creditor, not both") }
         if responseTimeout != nil, !authorise, !authoriseCreditor {
-            throw FlagError("--response-timeout goes with --authorise or --authorise-creditor")
+            throw Failure.usage("--response-timeout goes with --authorise or --authorise-creditor")
         }
     }
 

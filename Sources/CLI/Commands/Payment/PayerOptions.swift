@@ -1,5 +1,5 @@
 import ArgumentParser
-import SuanpanLocalCluster
+import SuanpanCommandSupport
 import SuanpanWorkload
 
 /// How the payers of a load resume after a failed payment.
@@ -12,13 +12,13 @@ struct PayerOptions: ParsableArguments {
             """)
     var resume: [String] = []
 
-    func behaviour() throws(FlagError) -> PayerBehaviour {
+    func behaviour() throws(Failure) -> PayerBehaviour {
         var behaviour = PayerBehaviour.usual
         for text in resume { try Self.change(&behaviour, text) }
         return behaviour
     }
 
-    private static func change(_ behaviour: inout PayerBehaviour, _ text: String) throws(FlagError) {
+    private static func change(_ behaviour: inout PayerBehaviour, _ text: String) throws(Failure) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         let indices = behaviour.repairs.indices.filter { index in
             parts.count == 1 || behaviour.repairs[index].guidance.rawValue == parts[1]
@@ -28,7 +28,7 @@ struct PayerOptions: ParsableArguments {
             parts.count < 3 || seconds != nil
         else {
             let names = behaviour.repairs.map(\.guidance.rawValue).joined(separator: ", ")
-            throw FlagError(
+            throw Failure.usage(
                 "--resume '\(text)': give a share from 0 to 1, as in 0.5, 0.5:fund or 0.5:fund:2s. "
                     + "The kinds of guidance are \(names)")
         }

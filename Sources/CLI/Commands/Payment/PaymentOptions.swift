@@ -1,9 +1,11 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
+import SuanpanWorkspace
 
 /// What all commands that pay have in common: their options, and how they submit, wait and report.
 struct PaymentOptions: ParsableArguments {
@@ -15,22 +17,22 @@ struct PaymentOptions: ParsableArguments {
     var workspace: Workspace { location.workspace }
 
     func client(of participant: ParticipantID) throws -> SuanpanClient {
-        try Access.asParticipant(participant, workspace, timeout: timeout.duration)
+        try workspace.admin.asParticipant(participant, timeout: timeout.duration)
     }
 
-    func regulator() throws -> SuanpanClient { try Access.asRegulator(workspace, timeout: timeout.duration) }
+    func regulator() throws -> SuanpanClient { try workspace.admin.asRegulator(timeout: timeout.duration) }
 
     /// The currency of a payment without `--currency`: that of the debtor. If it cannot be read, the option is
     /// required.
-    func currency(_ given: CurrencyOption?, of debtor: ParticipantID) async throws(FlagError) -> UInt16 {
+    func currency(_ given: CurrencyOption?, of debtor: ParticipantID) async throws(Failure) -> UInt16 {
         if let given { return given.number }
         do {
             let client = try regulator()
             defer { client.close() }
-            return try await client.currency(of: debtor, in: workspace)
+            return try await client.currency(of: debtor)
         } catch {
             // A usage error, because exit code 1 would say that an earlier try with the same id was rejected too.
-            throw FlagError("give --currency, because that of debtor \(debtor) cannot be read: \(error)")
+            throw Failure.usage("give --currency, because that of debtor \(debtor) cannot be read: \(error)")
         }
     }
 
@@ -74,9 +76,10 @@ struct PaymentOptions: ParsableArguments {
         Terminal.note("\(payment.id)  \(plan); to retry, give this --id")
         let report = try await pay(payment, with: client, isRepeated: isRepeated, wait: wait, hint: hint)
         if case .conflict = report.result {
-            throw NotPaid(
+            throw Failure(
+                .idConflict,
                 (conflict ?? "the first payment with this id was different")
-                    + ": 'suanpan payment \(payment.id)\(workspace.flag)' shows its outcome")
+                    + ": 'suanpan payment \(payment.id)' shows its outcome")
         }
         if report.result == .unknown {
             Terminal.note("no reply in time: run the command again with --id \(payment.id), and nobody is paid twice")
@@ -115,7 +118,8 @@ extension SuanpanClient {
     func id(given: TransactionID?, debtor: ParticipantID, instructing: ParticipantID) async throws -> TransactionID {
         guard let given else { return try await newID(debtor: debtor, instructing: instructing) }
         guard given.debtor == debtor, given.instructing == instructing else {
-            throw FlagError("--id \(given): the id that the first try has shown begins with \(debtor)-\(instructing)-")
+            throw Failure.usage(
+                "--id \(given): the id that the first try has shown begins with \(debtor)-\(instructing)-")
         }
         return given
     }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import SuanpanCommandSupport
 
 /// A command whose exit code 1 says that a payment is not made. An error on its way, such as a look-up without a reply
 /// or an expired certificate, says nothing about an earlier try. So such an error has the exit code 2.
@@ -7,9 +8,13 @@ protocol PaymentRetry: AsyncParsableCommand {
     var isRepeated: Bool { get }
 }
 
-/// Why a payment is not made, whatever was tried before (exit code 1).
-package struct NotPaid: Error, CustomStringConvertible {
-    package let description: String
-
-    package init(_ description: String) { self.description = description }
+extension Failure {
+    /// What this failure means for a payment that may have been sent before.
+    var inRetry: Failure {
+        // These say that the payment is not made, whatever was tried before.
+        let certain: [Code] = [.idConflict, .notResumable, .billRefused, .transferRefused]
+        guard exitCode == ExitStatus.failed, !certain.contains(code) else { return self }
+        let warning = "the outcome is unknown: an earlier try may have been accepted, so do not pay in another way"
+        return Failure(.outcomeUnknown, "\(message)\n\(warning)")
+    }
 }

@@ -1,13 +1,16 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanGatewayModel
-import SuanpanLocalCluster
 import SuanpanOversight
+import SuanpanProducts
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 struct PaymentShow: PaymentRetry {
     static let configuration = CommandConfiguration(
@@ -22,19 +25,43 @@ struct PaymentShow: PaymentRetry {
               suanpan pay --id 17-1-$(TZ=UTC-8 date +%Y%m%d)-1 --creditor 2 --amount 52.00
               suanpan payment 17-1-$(TZ=UTC-8 date +%Y%m%d)-1
             """)
-    @Argument(help: ArgumentHelp("\(PaymentID.form).", valueName: "id")) var payment: PaymentID
-    @Option(name: .customLong("as"), help: "Look with this participant's certificate (default: the regulator's).")
-    var viewer: ParticipantOption?
-    @Flag(help: "If it has no final outcome yet, void it: it can never be paid.") var void = false
-    @OptionGroup var options: PaymentOptions
-    @OptionGroup var archive: ArchiveOption
+    @OptionGroup var lookUp: PaymentLookUp
 
     var isRepeated: Bool { true }
 
-    func run() async throws {
+    func run() async throws { try await lookUp.run(void: false) }
+}
+
+struct PaymentVoid: PaymentRetry {
+    static let configuration = CommandConfiguration(
+        commandName: "void", abstract: "Void a payment that has no final outcome yet: it can never be paid.",
+        discussion: """
+            It uses the certificate of the instructing participant, and then shows the payment.
+
+            Exit codes: 0 it was accepted before, 1 voided or rejected, 2 unknown.
+
+            Example:
+              suanpan payment void 17-1-$(TZ=UTC-8 date +%Y%m%d)-4 || echo "not paid"
+            """)
+
+    @OptionGroup var lookUp: PaymentLookUp
+
+    var isRepeated: Bool { true }
+
+    func run() async throws { try await lookUp.run(void: true) }
+}
+
+struct PaymentLookUp: ParsableArguments {
+    @Argument(help: ArgumentHelp("\(PaymentID.form).", valueName: "id")) var payment: PaymentID
+    @Option(name: .customLong("as"), help: "Look with this participant's certificate (default: the regulator's).")
+    var viewer: ParticipantOption?
+    @OptionGroup var options: PaymentOptions
+    @OptionGroup var archive: ArchiveOption
+
+    func run(void: Bool) async throws {
         let workspace = options.workspace
         var payment = payment
-        let viewer = try await chosenViewer(of: payment.transaction)
+        let viewer = try await chosenViewer(of: payment.transaction, void: void)
         let client = try viewer.map(options.client) ?? options.regulator()
         defer { client.close() }
         // The sequence of a note is so large that a gateway takes it for a text.
@@ -97,7 +124,7 @@ struct PaymentShow: PaymentRetry {
     }
 
     /// Whose certificate to use; `nil` = the regulator's. A participant's own workspace has only its own certificate.
-    private func chosenViewer(of id: TransactionID) async throws -> ParticipantID? {
+    private func chosenViewer(of id: TransactionID, void: Bool) async throws -> ParticipantID? {
         let certificates = options.workspace.certificates
         if let viewer { return try await viewer.id(in: options.workspace, flag: "--as") }
         if void { return id.instructing }

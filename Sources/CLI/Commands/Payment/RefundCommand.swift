@@ -1,10 +1,13 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanGatewayModel
-import SuanpanLocalCluster
+import SuanpanOversight
+import SuanpanProducts
 import SuanpanText
+import SuanpanWorkspace
 
 struct RefundCommand: PaymentRetry {
     static let configuration = CommandConfiguration(
@@ -12,8 +15,8 @@ struct RefundCommand: PaymentRetry {
         discussion: """
             The creditor submits the refund. The refunds of a payment never exceed its amount. They are possible for \
             \(Limits.refundDays) business days. The cluster itself may keep the payment for a shorter time. Then it \
-            cannot check the payment: say what it was, with --payee and --paid. Such a refund is marked as unverified, \
-            and passes no block.
+            is read from the archive. If that lacks it too, say what it was, with --payee and --paid. Such a refund is \
+            marked as unverified, and passes no block.
 
             Exit codes: 0 accepted, 1 rejected or refused, 2 unknown. After 2 or Ctrl-C, run the command again with \
             --id and the id that it has shown. So the money is refunded only once.
@@ -29,6 +32,7 @@ struct RefundCommand: PaymentRetry {
     @Option(help: "Who was paid, if the cluster no longer keeps the payment.") var payee: ParticipantOption?
     @Option(help: "How much was paid, if the cluster no longer keeps the payment.") var paid: MoneyOption?
     @OptionGroup var options: PaymentOptions
+    @OptionGroup var archive: ArchiveOption
 
     var isRepeated: Bool { id != nil }
     private var workspace: Workspace { options.workspace }
@@ -37,7 +41,7 @@ struct RefundCommand: PaymentRetry {
     @inline(never)
     private func checkOptions() throws {
         if let currency { _ = try amount?.minorUnits(in: currency.number) }
-        guard (payee == nil) == (paid == nil) else { throw FlagError("give --payee and --paid together") }
+        guard (payee == nil) == (paid == nil) else { throw Failure.usage("give --payee and --paid together") }
     }
 
     func run() async throws {
@@ -57,7 +61,7 @@ struct RefundCommand: PaymentRetry {
         let payee = original.creditor
         let client = try options.client(of: payee)
         defer { client.close() }
-        let refundID = try await workspace.query { try await client.id(given: id, debtor: payee, instructing: payee) }
+        let refundID = try await querying { try await client.id(given: id, debtor: payee, instructing: payee) }
         var refund = Instruction.refund(amount, of: original, id: refundID)
         refund.isUnverifiedRefund = paid != nil
         let plan = await "refunding \(refund.money), \(options.route(from: payee, to: refund.creditor))"
@@ -69,7 +73,7 @@ struct RefundCommand: PaymentRetry {
         }
         guard report.outcome == .insufficientFunds else { return try options.finish(report) }
         // The ledger looks at the payee's money first, and then at the earlier refunds. So money may not be enough.
-        let deposit = "suanpan participants fund \(payee) \(refund.money.decimal)\(workspace.flag)"
+        let deposit = "suanpan participants fund \(payee) \(refund.money.decimal)"
         let advice =
             amount > original.amount
             ? "only \(original.money) were paid: refund less"
@@ -78,46 +82,51 @@ struct RefundCommand: PaymentRetry {
         try options.finish(report, text: "\(refund.id)  \(report.headline)\n\(advice)")
     }
 
-    /// The payment, as the cluster says. If the cluster no longer keeps it, the user must know it.
+    /// The payment, as the cluster or the archive has it. If neither does, the user must know it.
     private func original() async throws -> Instruction {
         let client = try options.regulator()
         defer { client.close() }
-        let found: PaymentStatus?
+        let found: Instruction?
         do {
-            found = try await workspace.query { try await client.payment(payment.transaction) }
-        } catch ClientError.outcomeUnknown(.expired) {
-            return try await forgotten(client)
-        }
-        try payment.require(found?.instruction)
-        guard let found, found.decision.outcome == .accepted else {
-            if let other = try await client.payment(insteadOf: payment.transaction) {
-                throw LaunchError.failed(
-                    "\(payment) has failed, and \(other) has paid instead: "
-                        + "run 'suanpan payment refund \(other)\(workspace.flag)'")
+            found = try await querying {
+                try await client.refundable(payment.transaction) { line in
+                    try payment.require(line.payment)
+                    return true
+                } archived: {
+                    try await archive.fallback(for: client, in: workspace)?.outcome(of: payment.transaction)
+                }
             }
-            throw LaunchError.failed(
-                "only an accepted payment can be refunded, and this is what the cluster says of \(payment): "
-                    + (found?.decision.text ?? "not found"))
+        } catch let refusal as RefundRefusal {
+            throw Failure(.notRefundable, await explanation(of: refusal, client))
         }
+        guard let original = found else { return try await forgotten(client) }
         // With a wrong amount, the refunds could be more than the payment.
         guard payee == nil else {
-            throw FlagError("the cluster still knows who was paid, and how much: leave out --payee and --paid")
+            throw Failure.usage("it is still known who was paid, and how much: leave out --payee and --paid")
         }
-        guard let original = found.instruction, original.kind?.isPayment == true, original.amount > 0 else {
-            throw LaunchError.failed("nobody was paid with \(payment), so there is nothing to refund")
-        }
-        // A refund passes blocks. So the refund of a refund could take money out of a blocked account.
-        if original.kind == .refund { throw LaunchError.failed("\(payment) is a refund itself: make a new payment") }
         return original
+    }
+
+    private func explanation(of refusal: RefundRefusal, _ client: SuanpanClient) async -> String {
+        switch refusal {
+        case .paidNobody: return "nobody was paid with \(payment), so there is nothing to refund"
+        case .isRefund: return "\(payment) is a refund itself: make a new payment"
+        case .notAccepted(let decision):
+            if let other = try? await client.payment(insteadOf: payment.transaction) {
+                return "\(payment) has failed, and \(other) has paid instead: run 'suanpan payment refund \(other)'"
+            }
+            return "only an accepted payment can be refunded, and this is what the cluster says of \(payment): "
+                + (decision?.text ?? "not found")
+        }
     }
 
     private func forgotten(_ client: SuanpanClient) async throws -> Instruction {
         let warning =
             "the cluster cannot check this payment, because it no longer keeps the payments of its business day"
         guard let payee = try await payee?.id(in: workspace, flag: "--payee"), let paid else {
-            throw LaunchError.failed("\(warning): give --payee and --paid from your own books")
+            throw Failure(.expired, "\(warning): give --payee and --paid from your own books")
         }
-        let currency = try await client.currency(of: payee, in: workspace)
+        let currency = try await client.currency(of: payee)
         let original = Instruction(
             id: payment.transaction, kind: .payout, amount: try paid.minorUnits(in: currency, flag: "--paid"),
             currency: currency,

@@ -1,8 +1,8 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 
 struct ResumeCommand: PaymentRetry {
     static let configuration = CommandConfiguration(
@@ -35,19 +35,17 @@ struct ResumeCommand: PaymentRetry {
         let bank = try await from?.bank.id(in: workspace, flag: "--from")
         let client = try options.client(of: first.instructing)
         defer { client.close() }
-        let purchase = Purchase(first: first, client: client, workspace: workspace, maximumWait: wait.duration)
+        let purchase = Purchase(first: first, client: client, maximumWait: wait.duration)
         if let result = try await purchase.liveResult(for: first) { return try report(first, earlier: result) }
-        let failed = try await workspace.query { try await client.payment(first) }
+        let failed = try await querying { try await client.payment(first) }
         guard let record = failed?.instruction, record.kind?.isPayment == true else {
-            throw NotPaid("\(first) was cancelled, or is no payment: it cannot be resumed")
+            throw Failure(.notResumable, "\(first) was cancelled, or is no payment: it cannot be resumed")
         }
-        // Without a new claim, another wallet could pay the bill too.
-        if record.paysBill { throw NotPaid("\(first) was for a bill: pay its code again with 'suanpan qr pay'") }
         if from != nil, first.debtor == first.instructing {
-            throw FlagError("--from: no customer pays \(first), but participant \(first.debtor) itself")
+            throw Failure.usage("--from: no customer pays \(first), but participant \(first.debtor) itself")
         }
         if agreement != nil, record.kind != .agreementDebit {
-            throw FlagError("--agreement: \(first) is no agreementDebit, so it has no agreement")
+            throw Failure.usage("--agreement: \(first) is no agreementDebit, so it has no agreement")
         }
         let next = try await client.newID(debtor: bank ?? first.debtor, instructing: first.instructing)
         var payment = record.resumed(as: next, from: try from?.account.token(at: next.debtor, in: workspace))
@@ -55,16 +53,17 @@ struct ResumeCommand: PaymentRetry {
         if failed?.decision.outcome == .authorisationRequired {
             // Without its authorisation request, the payee's side could not decline the payment.
             guard payment.authorisedBy != .creditor else {
-                throw NotPaid(
+                throw Failure(
+                    .notResumable,
                     "\(first) is authorised by the payee's side, and a payment has one authoriser: "
                         + "participant \(first.debtor) must send it itself")
             }
             payment.requestAuthorisation()
         }
-        if let (last, result) = try await purchase.register(next) { return try report(last, earlier: result) }
+        if let (last, result) = try await purchase.register(payment) { return try report(last, earlier: result) }
         try await options.finish(options.pay(payment, with: client, isRepeated: false, wait: wait.duration))
         if payment.kind == .sign {
-            Terminal.note("'suanpan agreement show\(workspace.flag)' has the number of the agreement")
+            Terminal.note("'suanpan agreement show' has the number of the agreement")
         }
     }
 

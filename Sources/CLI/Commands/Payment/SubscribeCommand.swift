@@ -1,11 +1,13 @@
 import ArgumentParser
 import ServiceLifecycle
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 import Synchronization
 
 struct SubscribeCommand: AsyncParsableCommand {
@@ -38,12 +40,12 @@ struct SubscribeCommand: AsyncParsableCommand {
         let workspace = location.workspace
         let subscriber =
             participant == "all" ? .none : try await ParticipantOption(argument: participant).id(in: workspace)
-        let client = try Access.asRegulator(workspace)
+        let client = try workspace.admin.asRegulator()
         defer { client.close() }
         let start = try cursor(client.topology)
-        if subscriber != .none { _ = try await client.currency(of: subscriber, in: workspace) }
+        if subscriber != .none { _ = try await client.currency(of: subscriber) }
         let events = client.events(of: subscriber, filter: authorisations ? .all : .results, from: start)
-        let options = (authorisations ? " --authorisations" : "") + workspace.flag
+        let options = authorisations ? " --authorisations" : ""
         let written = Mutex(start)
         try await interruptible {
             try await withGracefulShutdownHandler {
@@ -87,14 +89,15 @@ struct SubscribeCommand: AsyncParsableCommand {
         }
     }
 
-    private func cursor(_ topology: ClusterTopology) throws(FlagError) -> FeedCursor {
+    private func cursor(_ topology: ClusterTopology) throws(Failure) -> FeedCursor {
         guard let from else { return .now(of: topology) }
         if from == "start" { return .start(of: topology) }
         guard let cursor = FeedCursor(from) else {
-            throw FlagError("--from '\(from)': give 'start', or the cursor that 'suanpan payment subscribe' has shown")
+            throw Failure.usage(
+                "--from '\(from)': give 'start', or the cursor that 'suanpan payment subscribe' has shown")
         }
         guard cursor.shardCount == topology.shardCount else {
-            throw FlagError(
+            throw Failure.usage(
                 "--from '\(from)': a cursor of this cluster has a number for each shard (\(topology.shardCount)), and "
                     + "this one has \(cursor.shardCount). Give the whole cursor")
         }

@@ -4,9 +4,9 @@ import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanExperiments
 import SuanpanFaults
-import SuanpanLocalCluster
 import SuanpanText
 import SuanpanWorkload
+import SuanpanWorkspace
 
 struct PlanCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -55,7 +55,7 @@ struct PlanCommand: AsyncParsableCommand {
     func run() async throws {
         try OutputFile.requireWritable(report, flag: "report")
         guard from == nil || budget == nil && dir == nil && out == nil && mix == nil else {
-            throw FlagError("--from measures nothing: leave out --budget, --mix, --dir and --out")
+            throw Failure.usage("--from measures nothing: leave out --budget, --mix, --dir and --out")
         }
         let earlier = try from.map { try Self.plan(at: $0) }
         let requirements = try requirements.read(earlier?.requirements, date: Clocks.wall().milliseconds)
@@ -63,7 +63,7 @@ struct PlanCommand: AsyncParsableCommand {
         try verdict.exit()
     }
 
-    private static func plan(at path: String) throws(LaunchError) -> PlanRecord {
+    private static func plan(at path: String) throws(Failure) -> PlanRecord {
         if let plan = try RunFile(path: path).plan { return plan }
         throw .configuration("\(path) has no plan: name a file that 'suanpan plan' has made")
     }
@@ -79,11 +79,12 @@ struct PlanCommand: AsyncParsableCommand {
 
     private func measure(_ requirements: PlanRequirements) async throws -> Verdict {
         let existing = dir.map { Workspace(path: $0) }
+        Terminal.workspace = existing?.explicitPath
         let empty = try await record(requirements, existing)
         let file = out ?? "plan-\(Clocks.wall().stamp).json"
         try OutputFile.requireWritable(file, flag: "out")
         let disk = existing?.root ?? file.lastIndex(of: "/").map { String(file[...$0]) } ?? "."
-        if try existing?.isElsewhere() != true {
+        if existing == nil || existing?.admin.processes != nil {
             try FileSystem.of(disk)?.check(disk, flag: existing == nil ? "--out" : "--dir")
         }
         let (plan, failure) = try await interruptible {
@@ -104,7 +105,7 @@ struct PlanCommand: AsyncParsableCommand {
         let cluster = try existing.map { PlanRecord.Cluster(try $0.topology()) } ?? PlanRecord.Cluster(PlanRun.shape)
         let command = (["suanpan"] + CommandLine.arguments.dropFirst()).map(\.shellWord).joined(separator: " ")
         var record = PlanRecord(command: command, cluster: cluster, requirements: requirements)
-        record.running = try existing.map { .init(flag: $0.flag, cities: try $0.topology().nodes.map(\.city)) }
+        record.running = try existing.map { .init(flag: $0.dirOption, cities: try $0.topology().nodes.map(\.city)) }
         record.mix = mix ?? record.mix
         record.conditions["commit"] = await BenchCommand.commit()
         return record

@@ -1,7 +1,7 @@
 import ArgumentParser
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanExperiments
-import SuanpanLocalCluster
 import SuanpanText
 
 /// The requirements of a plan. `nil` = the flag was not given.
@@ -40,7 +40,7 @@ package struct PlanFlags: ParsableArguments {
     /// - Parameters:
     ///   - earlier: the requirements of an earlier run. They stay where no flag changes them.
     ///   - date: now, in milliseconds since 1970.
-    package func read(_ earlier: PlanRequirements? = nil, date: UInt64) throws(FlagError) -> PlanRequirements {
+    package func read(_ earlier: PlanRequirements? = nil, date: UInt64) throws(Failure) -> PlanRequirements {
         var new = earlier ?? PlanRequirements(date: date)
         if let slo { (new.quantile, new.milliseconds) = (slo.quantile, slo.milliseconds) }
         // The user gives the rate of today, and not that of the day of the earlier run.
@@ -56,7 +56,8 @@ package struct PlanFlags: ParsableArguments {
         new.faults.node = faults?["node"] ?? new.faults.node
         new.faults.city = faults?["city"] ?? new.faults.city
         if let average = new.average, average > new.peak {
-            throw FlagError("--average \(Int(average)) is above --peak \(Int(new.peak)): give the mean of a whole day")
+            throw Failure.usage(
+                "--average \(Int(average)) is above --peak \(Int(new.peak)): give the mean of a whole day")
         }
         return new
     }

@@ -1,10 +1,13 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCodes
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanProducts
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 struct QRCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -35,9 +38,9 @@ struct QRRead: AsyncParsableCommand {
         var facts = CodeFacts()
         switch try Code(code) {
         case .merchant(let code):
-            let client = try Access.asRegulator(location.workspace)
+            let client = try location.workspace.admin.asRegulator()
             defer { client.close() }
-            let shop = try await client.known(code.merchant, in: location.workspace)
+            let shop = try await client.known(code.merchant)
             facts = CodeFacts(
                 merchant: shop.id, name: shop.name, city: shop.city, status: "\(shop.status)", acquirer: shop.acquirer,
                 currency: code.currency.letters, amount: code.amount, bill: code.bill, day: code.day?.compactText)
@@ -77,18 +80,17 @@ private struct CodeFacts: Output {
 
 extension SuanpanClient {
     /// What the directory says about a merchant.
-    func known(_ merchant: MerchantID, in workspace: Workspace) async throws -> Merchant {
+    func known(_ merchant: MerchantID) async throws -> Merchant {
         if let known = try await self.merchant(merchant) { return known }
-        throw LaunchError.failed(
-            "there is no merchant \(merchant): 'suanpan participants list --merchants\(workspace.flag)' shows all of "
-                + "them")
+        throw QRRefusal.unknownMerchant(merchant)
     }
 
     /// The currency in which a merchant is paid. Only regulators and operators may query it.
     func currency(of merchant: Merchant) async throws -> CurrencyCode {
         let number = try await position(of: merchant.acquirer).currency
         if let currency = CurrencyCode(number: number) { return currency }
-        throw LaunchError.failed(
+        throw Failure(
+            .notFound,
             "acquirer \(merchant.acquirer) has the currency \(number), and ISO 4217 has none with this number")
     }
 }
@@ -99,8 +101,26 @@ extension WalletGroup {
         let institution = try await (option ?? .first).id(in: workspace, flag: "--wallet")
         guard let known = WalletGroup.run(by: institution) else {
             let all = WalletGroup.all.map { "\($0.institution)" }.joined(separator: ", ")
-            throw FlagError("--wallet \(institution): only these institutions run wallets: \(all)")
+            throw Failure.usage("--wallet \(institution): only these institutions run wallets: \(all)")
         }
         self = known
+    }
+}
+
+extension Failure {
+    init(_ refusal: QRRefusal) {
+        self =
+            switch refusal {
+            case .unknownMerchant(let id):
+                Failure(
+                    .notFound, "there is no merchant \(id): 'suanpan participants list --merchants' shows all of them")
+            case .inactiveMerchant(let shop):
+                Failure(.notAllowed, "merchant \(shop.id) is \(shop.status), so nobody may pay it")
+            case .amountMissing: .usage("missing: --amount, because the code leaves it to the payer")
+            case .otherAmount(let units, let currency):
+                .usage("the QR code says \(Money(units, currency: currency.number)): leave out --amount")
+            case .otherCurrency(let code):
+                .usage("the QR code has the currency \(code.letters): correct the amount and --currency")
+            }
     }
 }

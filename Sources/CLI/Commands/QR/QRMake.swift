@@ -1,10 +1,12 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCodes
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 struct QRMake: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -19,7 +21,7 @@ struct QRMake: AsyncParsableCommand {
               suanpan qr make --payer 17:9001
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "A merchant's number in the directory.") var merchant: UInt64?
+    @Option(help: "A merchant's number in the directory.") var merchant: MerchantID?
     @Option(help: "In a merchant's code: the amount, as in 19.99 (default: the payer enters it).")
     var amount: MoneyOption?
     @Option(help: "The ISO 4217 code, as in CNY (default: the merchant's currency).") var currency: CurrencyOption?
@@ -32,28 +34,28 @@ struct QRMake: AsyncParsableCommand {
 
     func run() async throws {
         guard (merchant == nil) != (payer == nil) else {
-            throw FlagError("give --merchant or --payer, and not both: whose code is it?")
+            throw Failure.usage("give --merchant or --payer, and not both: whose code is it?")
         }
         if payer != nil, amount != nil || currency != nil || bill != nil {
-            throw FlagError("--amount, --currency and --bill go with --merchant")
+            throw Failure.usage("--amount, --currency and --bill go with --merchant")
         }
-        if merchant != nil, wallet != nil { throw FlagError("--wallet goes with --payer") }
+        if merchant != nil, wallet != nil { throw Failure.usage("--wallet goes with --payer") }
         if let bill, !MerchantCode.isBill(bill) {
-            throw FlagError("--bill: give 1 to 25 printable ASCII characters, as in INV-1")
+            throw Failure.usage("--bill: give 1 to 25 printable ASCII characters, as in INV-1")
         }
         let wallet = try await WalletGroup(flag: wallet, in: location.workspace)
         let bank = try await payer?.bank.id(in: location.workspace, flag: "--payer")
         try OutputFile.requireWritable(svg, flag: "svg")
-        let client = try Access.asRegulator(location.workspace)
+        let client = try location.workspace.admin.asRegulator()
         defer { client.close() }
         if let merchant {
-            let shop = try await client.known(MerchantID(merchant), in: location.workspace)
+            let shop = try await client.known(merchant)
             let own = try await client.currency(of: shop)
             try currency?.require(own.number, of: "merchant \(shop.id)")
             let units = try amount?.minorUnits(in: own.number)
             if let units, !(1...Limits.maximumAmount).contains(units) {
                 let largest = Money(Limits.maximumAmount, currency: own.number)
-                throw FlagError("--amount: a code asks for more than 0, and for at most \(largest)")
+                throw Failure.usage("--amount: a code asks for more than 0, and for at most \(largest)")
             }
             let day = bill == nil ? nil : try await client.payableDay(of: client.topology.slots.home(of: shop.acquirer))
             let code = MerchantCode(merchant: shop.id, currency: own, amount: units, bill: bill, day: day)
@@ -87,12 +89,12 @@ struct QRMake: AsyncParsableCommand {
     ///   - options: an example of what somebody needs to pay with the code.
     private func show(_ text: String, for owner: String, options: String) throws {
         guard let picture = QRCode(text) else {
-            throw LaunchError.failed("the text has \(text.utf8.count) bytes, too many for a QR code")
+            throw Failure(.invalidQRCode, "the text has \(text.utf8.count) bytes, too many for a QR code")
         }
         if let svg { try OutputFile.write(picture.svg, to: svg) }
         let lines = [
             picture.picture(hasColours: Terminal.hasColours), "The QR code of \(owner). To pay with it, for example:",
-            "  suanpan qr pay \(text.shellWord) \(options)\(location.workspace.flag)",
+            "  suanpan qr pay \(text.shellWord) \(options)",
         ]
         output.render(["code": text], text: lines.joined(separator: "\n"))
     }

@@ -1,8 +1,10 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanSimulatedBanks
+import SuanpanSupervisor
+import SuanpanWorkspace
 
 struct BankCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -82,17 +84,18 @@ struct BankCommand: AsyncParsableCommand {
         let chosen =
             participants == "all" ? nil : try await Self.participants(participants, "--participants", workspace)
         let left = try await Self.participants(except, "--except", workspace)
-        let client = try Access.asRegulator(workspace)
+        let client = try workspace.admin.asRegulator()
         defer { client.close() }
         let all = try await client.allParticipants()
         if let stranger = Set((chosen ?? []) + left).subtracting(all.map(\.id)).min() {
-            throw LaunchError.unknownParticipant(stranger, in: workspace)
+            throw Failure.unknownParticipant(stranger)
         }
         if let taken = chosen?.first(where: atGateway.contains) {
-            throw LaunchError.failed("participant \(taken) responds through the gateway: see \(workspace.gatewayPath)")
+            throw Failure(
+                .notAllowed, "participant \(taken) responds through the gateway: see \(workspace.gatewayPath)")
         }
         let banks = Set(chosen ?? all.banks).subtracting(left + atGateway).sorted()
-        guard !banks.isEmpty else { throw LaunchError.failed("no participant is left to simulate: change --except") }
+        guard !banks.isEmpty else { throw Failure(.notAllowed, "no participant is left to simulate: change --except") }
         return banks
     }
 
@@ -127,10 +130,10 @@ struct BankResponseOptions: ParsableArguments {
         0.0
     @Option(help: "The same seed gives the same responses.") var seed: UInt64 = 1
 
-    func behaviour() throws(FlagError) -> BankBehaviour {
+    func behaviour() throws(Failure) -> BankBehaviour {
         var behaviour = BankBehaviour.usual
         if let tail, latency.map({ $0.seconds == 0 || $0 > tail }) ?? true {
-            throw FlagError("--tail \(tail): needs a --latency that is not longer")
+            throw Failure.usage("--tail \(tail): needs a --latency that is not longer")
         }
         if let latency {
             behaviour.medianMilliseconds = latency.seconds * 1_000
@@ -139,8 +142,12 @@ struct BankResponseOptions: ParsableArguments {
         if !decline.isEmpty { behaviour.declines = decline.filter { $0.share > 0 } }
         (behaviour.late, behaviour.contradicting, behaviour.repeated) = (late, contradict, repeated)
         (behaviour.outage, behaviour.seed) = (outage, seed)
-        if decline.reduce(0, { $0 + $1.share }) > 1 { throw FlagError("--decline: give shares of at most 1 in all") }
-        if contradict + repeated > 1 { throw FlagError("--contradict and --repeat: give shares of at most 1 in all") }
+        if decline.reduce(0, { $0 + $1.share }) > 1 {
+            throw Failure.usage("--decline: give shares of at most 1 in all")
+        }
+        if contradict + repeated > 1 {
+            throw Failure.usage("--contradict and --repeat: give shares of at most 1 in all")
+        }
         return behaviour
     }
 

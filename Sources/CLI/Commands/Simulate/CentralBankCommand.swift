@@ -1,9 +1,12 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanLocalCluster
+import SuanpanCommandSupport
 import SuanpanSettlement
 import SuanpanSimulatedBanks
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 struct CentralBankCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -29,9 +32,9 @@ struct CentralBankCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     private struct Result: Encodable {
-        let settled: UInt32
+        let settled: WindowID
         let delayMilliseconds, lostReplies: Int
-        let short: [UInt32]
+        let short: [ParticipantID]
         let openTransfers: [UInt64]
         let accounts: [CentralBank.Account]
     }
@@ -42,9 +45,9 @@ struct CentralBankCommand: AsyncParsableCommand {
         let bank = isChange ? try await change() : try location.workspace.centralBank()
         // Below hundreds of accounts, nobody would see what has changed.
         let shown = isChange || output.json ? [] : bank.accounts.filter { $0.money != 0 }
-        let names = await ParticipantNames(of: shown.map { ParticipantID($0.participant) }, in: location.workspace)
+        let names = await ParticipantNames(of: shown.map(\.participant), in: location.workspace)
         let result = Result(
-            settled: bank.bookings.last?.window ?? 0, delayMilliseconds: bank.behaviour.delayMilliseconds,
+            settled: bank.lastWindow, delayMilliseconds: bank.behaviour.delayMilliseconds,
             lostReplies: bank.behaviour.lostReplies, short: bank.behaviour.short,
             openTransfers: bank.openTransfers.map(\.number), accounts: bank.accounts)
         output.render(result, text: text(bank, shown, names))
@@ -54,16 +57,16 @@ struct CentralBankCommand: AsyncParsableCommand {
         let ids = try await BankCommand.participants(short == "none" ? nil : short, "--short", location.workspace)
         if !ids.isEmpty {
             // With a mistyped number, everybody would still pay, and the user would wonder why.
-            let client = try Access.asRegulator(location.workspace)
+            let client = try location.workspace.admin.asRegulator()
             defer { client.close() }
             if let stranger = Set(ids).subtracting(try await client.allParticipants().map(\.id)).min() {
-                throw FlagError("--short: there is no participant \(stranger)")
+                throw Failure.usage("--short: there is no participant \(stranger)")
             }
         }
         return try await location.workspace.atCentralBank { bank in
             if let delay { bank.behaviour.delayMilliseconds = Int(delay.seconds * 1_000) }
             if let loseReplies { bank.behaviour.lostReplies = loseReplies }
-            if short != nil { bank.behaviour.short = ids.map(\.rawValue) }
+            if short != nil { bank.behaviour.short = ids }
             return bank
         }
     }
@@ -80,7 +83,7 @@ struct CentralBankCommand: AsyncParsableCommand {
         var text = Table(rows: facts).text
         let rows = accounts.map {
             [
-                "\($0.participant)", names.name(ParticipantID($0.participant)),
+                "\($0.participant)", names.name($0.participant),
                 "\(Money($0.money, currency: $0.currency))",
             ]
         }
@@ -88,7 +91,7 @@ struct CentralBankCommand: AsyncParsableCommand {
         if !rows.isEmpty { text += "\n" + table.shortening(column: 1).text }
         for transfer in bank.openTransfers where !isChange {
             text +=
-                "\ntransfer \(transfer.number) was interrupted. To continue: \(transfer.command(location.workspace))"
+                "\ntransfer \(transfer.number) was interrupted. To continue: \(transfer.command)"
         }
         return text
     }

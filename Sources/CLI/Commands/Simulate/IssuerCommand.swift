@@ -2,7 +2,8 @@ import ArgumentParser
 import SuanpanCards
 import SuanpanCommandSupport
 import SuanpanConfiguration
-import SuanpanLocalCluster
+import SuanpanSupervisor
+import SuanpanWorkspace
 
 struct IssuerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -20,7 +21,7 @@ struct IssuerCommand: AsyncParsableCommand {
 
     func run() async throws {
         let (workspace, (network, usual, _)) = (options.workspace, try options.chosen())
-        guard let address = listen ?? usual else { throw FlagError("give --listen HOST:PORT") }
+        guard let address = listen ?? usual else { throw Failure.usage("give --listen HOST:PORT") }
         let (name, cluster) = (
             Certificates.issuerName(of: network), try TopologyFile.topology(path: workspace.topologyFile).cluster
         )

@@ -1,10 +1,12 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 /// Shows the open business days. An operator can keep days open longer, or open the next day
 /// early.
@@ -15,7 +17,9 @@ struct CalendarCommand: ParsableCommand {
             Example:
               suanpan window calendar
             """,
-        subcommands: [CalendarShow.self, CalendarHold.self, CalendarOpenNext.self, CalendarConfirm.self],
+        subcommands: [
+            CalendarShow.self, CalendarHold.self, CalendarRelease.self, CalendarOpenNext.self, CalendarConfirm.self,
+        ],
         defaultSubcommand: CalendarShow.self)
 
     /// Changes the operator's overrides of business days.
@@ -23,7 +27,7 @@ struct CalendarCommand: ParsableCommand {
         in workspace: Workspace, mayClose: Bool = false,
         _ change: (inout CalendarOverrides, _ usual: ClosedRange<BusinessDay>) -> Void
     ) async throws {
-        let client = try Access.asOperator(workspace)
+        let client = try workspace.admin.asOperator()
         defer { client.close() }
         let calendar = try await client.cluster().topology.calendar
         let now = Clocks.wall()
@@ -31,10 +35,11 @@ struct CalendarCommand: ParsableCommand {
         change(&changed.overrides, calendar.usualDays(at: now))
         let (first, next) = (calendar.openDays(at: now).lowerBound, changed.openDays(at: now).lowerBound)
         guard mayClose || next <= first else {
-            throw LaunchError.failed(
+            throw Failure(
+                .notAllowed,
                 "that would close \(first.compactText), which is held open, for good: at most "
                     + "\(Limits.maximumOpenDays) days are open. If it may close, "
-                    + "'suanpan window calendar hold --release\(workspace.flag)' first")
+                    + "'suanpan window calendar release' first")
         }
         try await workspace.apply([.calendar(changed.overrides)])
     }
@@ -76,7 +81,7 @@ struct CalendarShow: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let client = try Access.asRegulator(location.workspace)
+        let client = try location.workspace.admin.asRegulator()
         defer { client.close() }
         let calendar = try await client.cluster().topology.calendar
         let (today, overrides) = (calendar.day(at: Clocks.wall()), calendar.overrides)
@@ -106,27 +111,41 @@ struct CalendarShow: AsyncParsableCommand {
 
 struct CalendarHold: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "hold", abstract: "Keep the open days open past their hours, until --release.",
+        commandName: "hold", abstract: "Keep the open days open past their hours, until 'release'.",
         discussion: """
             A day that has closed never opens again. At most three days are open: a fourth closes the first.
 
             Examples:
               suanpan window calendar hold
-              suanpan window calendar hold --release
+              suanpan window calendar release
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Flag(help: "Let days close at their usual hours again.") var release = false
 
     func run() async throws {
-        try await CalendarCommand.changeOverrides(in: location.workspace, mayClose: release) { overrides, usual in
+        try await CalendarCommand.changeOverrides(in: location.workspace) { overrides, usual in
             // If days are already held open, they stay open.
-            let held = overrides.heldFrom == .none ? usual.lowerBound : min(overrides.heldFrom, usual.lowerBound)
-            overrides.heldFrom = release ? .none : held
+            overrides.heldFrom =
+                overrides.heldFrom == .none ? usual.lowerBound : min(overrides.heldFrom, usual.lowerBound)
         }
-        Terminal.out(
-            release
-                ? "days close at their usual hours again"
-                : "open days stay open until 'suanpan window calendar hold --release\(location.workspace.flag)'")
+        Terminal.say("open days stay open until 'suanpan window calendar release'")
+    }
+}
+
+struct CalendarRelease: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "release", abstract: "Let days close at their usual hours again.",
+        discussion: """
+            Example:
+              suanpan window calendar release
+            """)
+
+    @OptionGroup var location: WorkspaceOptions
+
+    func run() async throws {
+        try await CalendarCommand.changeOverrides(in: location.workspace, mayClose: true) { overrides, _ in
+            overrides.heldFrom = .none
+        }
+        Terminal.say("days close at their usual hours again")
     }
 }
 
@@ -146,9 +165,7 @@ struct CalendarOpenNext: AsyncParsableCommand {
         try await CalendarCommand.changeOverrides(in: location.workspace) { overrides, usual in
             overrides.openedThrough = usual.upperBound.next
         }
-        Terminal.out(
-            "every shard opens the next day with its next entry; "
-                + "'suanpan window calendar\(location.workspace.flag)' shows it")
+        Terminal.say("every shard opens the next day with its next entry; 'suanpan window calendar' shows it")
     }
 }
 
@@ -167,21 +184,21 @@ struct CalendarConfirm: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        let client = try Access.asOperator(workspace)
+        let client = try workspace.admin.asOperator()
         defer { client.close() }
         for shard in client.topology.placements.map(\.shard) {
             // The reply is `done` once the shard's log has reached the date.
             let isDone = try await waitUntil(for: .seconds(30)) {
-                let reply = try await workspace.query {
+                let reply = try await querying {
                     try await client.send(OperateRequest(.confirmDate(shard: shard, today: date)))
                 }
                 guard reply.result == .done || reply.result == .started else {
-                    throw LaunchError.failed("\(reply.message): set the clocks, or name the right day with --date")
+                    throw Failure(.refused, "\(reply.message): set the clocks, or name the right day with --date")
                 }
                 return reply.result == .done
             }
-            guard isDone else { throw LaunchError.unavailable("\([shard].named) logs nothing", in: workspace) }
+            guard isDone else { throw Failure.unavailable("\([shard].named) logs nothing") }
         }
-        Terminal.out("all shards follow their clocks")
+        Terminal.say("all shards follow their clocks")
     }
 }

@@ -2,9 +2,10 @@ import ArgumentParser
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanSettlement
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 struct SettleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -45,13 +46,14 @@ struct SettleCommand: AsyncParsableCommand {
 
     func run() async throws {
         if let file, ![".csv", ".xml"].contains(file.suffix(4).lowercased()) {
-            throw FlagError("--file \(file): the name must end in .csv or .xml")
+            throw Failure.usage("--file \(file): the name must end in .csv or .xml")
         }
         if let confirm, confirm.count != 16 || !confirm.allSatisfy(\.isHexDigit) {
-            throw FlagError("--confirm \(confirm): a digest has 16 hexadecimal digits. Without --confirm, it is shown")
+            throw Failure.usage(
+                "--confirm \(confirm): a digest has 16 hexadecimal digits. Without --confirm, it is shown")
         }
         try OutputFile.requireWritable(file, flag: "file")
-        var settler = Settler(location.workspace)
+        var settler = Settler(location.workspace.admin)
         (settler.file, settler.timeout) = (file, timeout.duration)
         settler.note = { Terminal.note($0) }
         settler.confirms = { difference in
@@ -71,8 +73,7 @@ struct SettleCommand: AsyncParsableCommand {
                 }
                 if !hasSettled { Terminal.note("nothing to settle: window \(open) is open, and no other one waits") }
             } catch _ where Task.isCancelled {
-                Terminal.note(
-                    "interrupted: 'suanpan settle\(location.workspace.flag)' continues where this one has stopped")
+                Terminal.note("interrupted: 'suanpan settle' continues where this one has stopped")
                 throw ExitCode(ExitStatus.interrupted)
             }
         }
@@ -122,7 +123,7 @@ private struct SettledWindow: Output {
     let payments: UInt64?
     let participants: Int
     let collected: [Collected]
-    let inDefault: [UInt32]
+    let inDefault: [ParticipantID]
     let difference: CentralBank.Difference?
 
     init(_ settlement: Settlement, _ booking: CentralBank.Booking) {

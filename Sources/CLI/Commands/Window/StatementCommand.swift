@@ -1,14 +1,17 @@
 import ArgumentParser
 import Foundation
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanGatewayModel
-import SuanpanLocalCluster
 import SuanpanOversight
+import SuanpanProducts
 import SuanpanSettlement
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 /// Whose payments of which window.
 struct StatementOptions: ParsableArguments {
@@ -18,9 +21,9 @@ struct StatementOptions: ParsableArguments {
 
     func statement(of participant: ParticipantID) async throws -> Statement {
         let workspace = location.workspace
-        let client = try Access.asRegulator(workspace)
+        let client = try workspace.admin.asRegulator()
         defer { client.close() }
-        let currency = try await client.currency(of: participant, in: workspace)
+        let currency = try await client.currency(of: participant)
         var collector = try await collect(participant, with: client)
         let sums = collector.sums
         let names = await ParticipantNames(of: [participant], in: workspace)
@@ -33,8 +36,7 @@ struct StatementOptions: ParsableArguments {
 
     /// Reads the subscriptions of all shards, until it has what the closed report says.
     private func collect(_ participant: ParticipantID, with client: SuanpanClient) async throws -> StatementCollector {
-        let workspace = location.workspace
-        try await client.requireCutOff(window, in: workspace)
+        try await client.requireCutOff(window)
         let report = try await client.report(of: client.topology.slots.home(of: participant), window: window)
         if report.result == .forgotten, let archived = try await archived(participant, client) { return archived }
         try Settlement.requireClosed(window, [report])
@@ -43,23 +45,37 @@ struct StatementOptions: ParsableArguments {
         let precedesLoss = report.epoch == .zero ? false : try await client.precedesLoss(window)
         // A closed window has no payments behind the present ends of the logs.
         let past = try await client.pastPayments(
-            of: participant, [.debits, .credits], from: client.clearingShards, in: workspace,
+            of: participant, [.debits, .credits], from: client.clearingShards,
             into: StatementCollector(participant: participant, window: window),
             until: { !precedesLoss && $0.isComplete(row) }
         ) { collector, lines in collector.receive(lines) }
-        let isComplete = past.collected.isComplete(row)
-        if precedesLoss, !past.isExpired, !isComplete {
+        let found = past.collected
+        if found.isComplete(row) { return found }
+        if !past.isExpired, try await isCorrected(found, report: row, client) {
             Terminal.note(window.lossNote + "\nSo the payments of this statement do not add up to its net position.")
+            return found
         }
-        if isComplete || precedesLoss && !past.isExpired { return past.collected }
         if past.isExpired, let archived = try await archived(participant, client) { return archived }
         let (sums, booked) = (past.collected.sums, row.map { $0.debitCount + $0.creditCount } ?? 0)
-        throw LaunchError.failed(
+        throw Failure(
+            past.isExpired ? .expired : .booksDiffer,
             "the closed window has \(booked) payments of participant \(participant), and the shards have sent "
                 + "\(sums.debitCount + sums.creditCount). "
                 + (past.isExpired
                     ? "The cluster no longer keeps the payments of all days of this window, and no archive has it"
-                    : "Run 'suanpan audit\(workspace.flag)', keep the data, and report this as a bug"))
+                    : "Run 'suanpan audit', keep the data, and report this as a bug"))
+    }
+
+    private func isCorrected(_ found: StatementCollector, report: SettlementRow?, _ client: SuanpanClient) async throws
+        -> Bool
+    {
+        let participant = found.sums.participant
+        return try await client.isStatementComplete(found.sums, report: report, in: window) { other in
+            let report = try await client.report(of: client.topology.slots.home(of: participant), window: other)
+            if report.result == .forgotten { return nil }
+            try Settlement.requireClosed(other, [report])
+            return (report.rows.first { $0.participant == participant }?.net ?? 0) - found.otherNets[other, default: 0]
+        }
     }
 
     /// `nil` = no archive has the complete window.
@@ -159,7 +175,7 @@ struct ReconcileCommand: AsyncParsableCommand {
             Terminal.out(Table(header, rows: result.prefix(Self.shown).map { Self.row($0, currency) }).text)
             if differences > Self.shown { Terminal.out("… and \(differences - Self.shown) more; --json shows all\n") }
             let texts = counts.filter { $0.count > 0 }.map { "\($0.count) \($0.kind)" }
-            Terminal.out("\(texts.joined(separator: ", ")); 'suanpan payment ID' shows a payment's outcome")
+            Terminal.say("\(texts.joined(separator: ", ")); 'suanpan payment ID' shows a payment's outcome")
         }
         if differences > 0 { throw ExitCode(ExitStatus.failed) }
     }
@@ -187,35 +203,35 @@ struct ReconcileCommand: AsyncParsableCommand {
     }
 
     private func currency(of participant: ParticipantID) async throws -> CurrencyCode {
-        let client = try Access.asRegulator(options.location.workspace)
+        let client = try options.location.workspace.admin.asRegulator()
         defer { client.close() }
-        let number = try await client.currency(of: participant, in: options.location.workspace)
+        let number = try await client.currency(of: participant)
         if let currency = CurrencyCode(number: number) { return currency }
-        throw LaunchError.failed("participant \(participant) has the currency \(number), which is not in ISO 4217")
+        throw Failure(.notFound, "participant \(participant) has the currency \(number), which is not in ISO 4217")
     }
 
     private func fromCluster<Value>(_ query: () async throws -> Value) async throws -> Value {
         do {
             return try await query()
         } catch let error where Self.isFailure(error) {
-            Terminal.note("suanpan: \(error)")
+            _ = Program.report(error)
             throw ExitCode(ExitStatus.unknown)
         }
     }
 
     /// Whether other commands end with the exit code 1 after this error. Here, 1 says that there are differences.
     private static func isFailure(_ error: any Error) -> Bool {
-        if let error = error as? LaunchError { return error.exitCode == ExitStatus.failed }
+        if let error = error as? Failure { return error.exitCode == ExitStatus.failed }
         if case ClientError.misconfigured = error { return false }
         return error is ClientError || error is SettlementError
     }
 
     private func contents() throws -> Data {
-        guard access("\(file)/", F_OK) != 0 else { throw FlagError("\(file) cannot be read: it is a directory") }
+        guard access("\(file)/", F_OK) != 0 else { throw Failure.usage("\(file) cannot be read: it is a directory") }
         do {
             return try Data(contentsOf: URL(fileURLWithPath: file), options: .alwaysMapped)
         } catch {
-            throw FlagError("\(file) cannot be read: \(error.localizedDescription)")
+            throw Failure.usage("\(file) cannot be read: \(error.localizedDescription)")
         }
     }
 
@@ -227,7 +243,7 @@ struct ReconcileCommand: AsyncParsableCommand {
             let lines =
                 errors.list.map { "\(file): \($0)" } + (rest > 0 ? ["… and \(rest) more"] : [])
                 + ["nothing was compared: correct these lines and run the command again"]
-            throw FlagError(lines.joined(separator: "\n"))
+            throw Failure.usage(lines.joined(separator: "\n"))
         }
     }
 

@@ -1,12 +1,14 @@
 import ArgumentParser
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanSettlement
 import SuanpanSimulatedBanks
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 /// `suanpan window …`: shows the settlement windows, and cuts them off.
 struct WindowCommand: ParsableCommand {
@@ -68,12 +70,12 @@ struct WindowList: AsyncParsableCommand {
 
         let open, settled: WindowID
         let scheduleSeconds: UInt32
-        let lastCutOff: UInt64
+        let lastCutOff: WallTime
         let windows: [Window]
     }
 
     func run() async throws {
-        let client = try Access.asRegulator(location.workspace)
+        let client = try location.workspace.admin.asRegulator()
         defer { client.close() }
         let status = try await WindowStatusPoll(client)
         let reply = status.directory
@@ -81,7 +83,7 @@ struct WindowList: AsyncParsableCommand {
         let windows = (first...reply.windows.open.rawValue).reversed().map { WindowID($0) }
         let calendar = client.topology.calendar
         var text = Table(["window", "state"], rows: windows.map { ["\($0)", status.text(of: $0)] }).text
-        text += WindowSchedule.text(reply.scheduleSeconds, calendar, in: location.workspace)
+        text += WindowSchedule.text(reply.scheduleSeconds, calendar)
         if reply.cutOffAt > .zero { text += "\nlast cut-off: \(Self.text(reply.cutOffAt))" }
         if reply.scheduleSeconds > 0 {
             text +=
@@ -89,7 +91,7 @@ struct WindowList: AsyncParsableCommand {
         }
         let result = Result(
             open: reply.windows.open, settled: reply.windows.settled, scheduleSeconds: reply.scheduleSeconds,
-            lastCutOff: reply.cutOffAt.rawValue, windows: windows.map { .init(window: $0, state: status.state(of: $0)) }
+            lastCutOff: reply.cutOffAt, windows: windows.map { .init(window: $0, state: status.state(of: $0)) }
         )
         output.render(result, text: text)
     }
@@ -133,10 +135,10 @@ struct WindowShow: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let client = try Access.asRegulator(location.workspace)
+        let client = try location.workspace.admin.asRegulator()
         defer { client.close() }
         let status = try await WindowStatusPoll(client)
-        if window > status.directory.windows.open { try await client.requireCutOff(window, in: location.workspace) }
+        if window > status.directory.windows.open { try await client.requireCutOff(window) }
         var result = Result(window: window, state: status.state(of: window))
         switch result.state {
         case .open: break
@@ -184,12 +186,12 @@ struct WindowPositions: AsyncParsableCommand {
 
     func run() async throws {
         if [csv, xml, output.json].count(where: { $0 }) > 1 {
-            throw FlagError("give only one of --csv, --xml and --json")
+            throw Failure.usage("give only one of --csv, --xml and --json")
         }
-        if currency != nil, !xml { throw FlagError("--currency needs --xml") }
-        let client = try Access.asRegulator(location.workspace)
+        if currency != nil, !xml { throw Failure.usage("--currency needs --xml") }
+        let client = try location.workspace.admin.asRegulator()
         defer { client.close() }
-        try await client.requireCutOff(window, in: location.workspace)
+        try await client.requireCutOff(window)
         let settlement = try await client.settlement(of: window)
         if settlement.precedesLoss, !xml { Terminal.note(window.lossNote) }
         if csv { return Terminal.out(settlement.csv) }
@@ -225,16 +227,16 @@ struct WindowPositions: AsyncParsableCommand {
         let workspace = location.workspace
         let bookings = try workspace.centralBank().bookings
         let booking = bookings.last {
-            $0.window == window.rawValue && ($0.difference != nil || $0.digest == settlement.digestText)
+            $0.window == window && ($0.difference != nil || $0.digest == settlement.digestText)
         }
         guard let booking else {
             if let later = bookings.compactMap(\.difference).first(where: { $0.window > window }) {
-                throw LaunchError.failed(
+                throw Failure(
+                    .notFound,
                     "window \(window) is part of the difference after a loss: see window \(later.window)"
                 )
             }
-            throw LaunchError.failed(
-                "the central bank has not booked window \(window): 'suanpan settle\(workspace.flag)' settles it")
+            throw Failure(.notSettled, "the central bank has not booked window \(window): 'suanpan settle' settles it")
         }
         if booking.difference != nil { Terminal.note("this is the difference of all windows up to \(window)") }
         let agent = try await Access.settlementAgent(of: client.allParticipants(), in: workspace)
@@ -242,12 +244,12 @@ struct WindowPositions: AsyncParsableCommand {
             .filter { currency == nil || $0.currency.letters == currency?.uppercased() }
         guard let message = messages.first else {
             let money = currency ?? "money"
-            throw LaunchError.failed(
-                "no \(money) moves in window \(window), and ISO 20022 has no message without transfers")
+            throw Failure(
+                .notFound, "no \(money) moves in window \(window), and ISO 20022 has no message without transfers")
         }
         guard messages.count == 1 else {
             let letters = messages.map(\.currency.letters).joined(separator: ", ")
-            throw FlagError("window \(window) has a message for each of \(letters): choose one with --currency")
+            throw Failure.usage("window \(window) has a message for each of \(letters): choose one with --currency")
         }
         return message.text
     }
@@ -266,16 +268,17 @@ struct WindowCutOff: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        let client = try Access.asOperator(workspace)
+        let client = try workspace.admin.asOperator()
         defer { client.close() }
         let before = try await client.windows()
         let (window, waiting) = (before.open, before.open.rawValue - before.settled.rawValue - 1)
         // After a loss the directory takes some more cut-offs, but the difference needs them.
         let reply = waiting + 1 < Limits.unsettledWindows ? try await client.windows(.cutOff(window.next)) : nil
         guard let reply, reply.result != .backlog else {
-            throw LaunchError.failed(
+            throw Failure(
+                .notSettled,
                 "window \(window) stays open, because \(waiting) windows are not settled yet: "
-                    + "'suanpan settle\(workspace.flag)' settles them")
+                    + "'suanpan settle' settles them")
         }
         // Somebody else may have cut off this window in the same moment.
         Terminal.out("window \(window) is cut off, and window \(reply.windows.open) is open")
@@ -302,15 +305,15 @@ struct WindowSchedule: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let client = try Access.asOperator(location.workspace)
+        let client = try location.workspace.admin.asOperator()
         defer { client.close() }
         let reply = try await client.windows(.schedule(seconds: every))
-        Terminal.out(Self.text(reply.scheduleSeconds, client.topology.calendar, in: location.workspace))
+        Terminal.say(Self.text(reply.scheduleSeconds, client.topology.calendar))
     }
 
     /// - Parameter seconds: 0 = there is no schedule.
-    static func text(_ seconds: UInt32, _ calendar: ClearingCalendar, in workspace: Workspace) -> String {
-        if seconds == 0 { return "cut-offs: only by 'suanpan window cut-off\(workspace.flag)'" }
+    static func text(_ seconds: UInt32, _ calendar: ClearingCalendar) -> String {
+        if seconds == 0 { return "cut-offs: only by 'suanpan window cut-off'" }
         let units: [(UInt32, String)] = [(3_600, "h"), (60, "m"), (1, "s")]
         let unit = units.first { seconds % $0.0 == 0 } ?? (1, "s")
         let zone = CalendarShow.zone(calendar.zoneOffsetMinutes)

@@ -1,5 +1,7 @@
 import Foundation
-import SuanpanLocalCluster
+import SuanpanAdmin
+import SuanpanClearingModel
+import SuanpanSupervisor
 import SuanpanWire
 
 /// What the cluster has done in the last ten minutes, for the charts of the console. It is only in memory.
@@ -40,9 +42,9 @@ package struct ConsoleHistory: Sendable {
     private(set) var failovers: [Double: Double] = [:]
     private(set) var faults: [PastFault] = []
     /// The last status of each node.
-    private var lastStatus: [UInt32: ClusterStatus.Node] = [:]
+    private var lastStatus: [NodeID: ClusterStatus.Node] = [:]
     /// For each shard, the term whose failover time is known.
-    private var failoverTerms: [UInt16: UInt64] = [:]
+    private var failoverTerms: [ShardID: UInt64] = [:]
 
     package init() {}
 
@@ -99,7 +101,7 @@ package struct ConsoleHistory: Sendable {
         }
         let known = faults.filter { $0.end == nil }.map(\.number)
         for fault in active where !known.contains(fault.number) {
-            let age = Date().timeIntervalSince1970 - Double(fault.since) / 1e6
+            let age = Date().timeIntervalSince1970 - Double(fault.since.rawValue) / 1e6
             faults.append(PastFault(number: fault.number, text: fault.text, begin: now - max(age, 0), end: nil))
         }
     }

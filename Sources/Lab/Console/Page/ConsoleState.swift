@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanWorkload
 
@@ -34,7 +33,7 @@ package struct ConsoleState: Sendable {
     }
 
     /// - Parameter time: in nanoseconds of the monotonic clock.
-    package mutating func update(_ meters: [UInt32: NodeMeters], time: UInt64) {
+    package mutating func update(_ meters: [NodeID: NodeMeters], time: UInt64) {
         traffic.add(meters, at: Double(time) / 1e9)
     }
 
@@ -45,7 +44,7 @@ package struct ConsoleState: Sendable {
             events.compare(snapshot, with: self.clearing)
             self.clearing = snapshot
             clearingError = nil
-        case .failure(let error): clearingError = "\(error)"
+        case .failure(let error): clearingError = error.shown
         }
     }
 

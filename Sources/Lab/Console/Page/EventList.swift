@@ -1,8 +1,9 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanText
+import SuanpanWorkspace
 
 /// The latest events. The console finds most of them by comparing a poll with the one before it.
 struct EventList: Sendable {
@@ -11,9 +12,9 @@ struct EventList: Sendable {
     /// The oldest first.
     private var events: [(time: WallTime, mark: Mark, text: String)] = []
     /// For each group, the last term whose leader is known.
-    private var terms: [UInt16: UInt64] = [:]
+    private var terms: [ShardID: UInt64] = [:]
 
-    private var states: [UInt32: ClusterStatus.NodeState] = [:]
+    private var states: [NodeID: ClusterStatus.NodeState] = [:]
 
     mutating func add(_ mark: Mark, _ text: String) {
         events = (events + [(Clocks.wall(), mark, text)]).suffix(Self.mostEvents)

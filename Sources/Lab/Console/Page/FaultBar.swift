@@ -1,5 +1,5 @@
-import SuanpanLocalCluster
 import SuanpanReports
+import SuanpanSupervisor
 
 /// The red bar: the injected faults, and the buttons that heal them. Empty if there are none.
 struct FaultBar {

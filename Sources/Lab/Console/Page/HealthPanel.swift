@@ -1,7 +1,8 @@
+import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanWire
+import SuanpanWorkspace
 
 /// The top of the page: the payments, the state of the cluster, and the ledger checks.
 struct HealthPanel {
@@ -49,7 +50,7 @@ struct HealthPanel {
         let wrong = status.nodes.filter { node in
             node.notVoting.contains { $0.reason.why.hasPrefix(NodeStatus.NotVoting.contradiction) }
         }
-        if !wrong.isEmpty { findings.append("state differs from the quorum: \(wrong.map { NodeID($0.id) }.named)") }
+        if !wrong.isEmpty { findings.append("state differs from the quorum: \(wrong.map(\.id).named)") }
         if status.blockers?.contains(where: { $0.reason.kind == .forked }) == true {
             findings.append("the log of a shard has forked, so acknowledged payments may be lost")
         }

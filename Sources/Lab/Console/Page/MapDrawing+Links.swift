@@ -1,4 +1,4 @@
-import SuanpanLocalCluster
+import SuanpanClearingModel
 import SuanpanReports
 import SuanpanWire
 
@@ -32,7 +32,7 @@ extension MapDrawing {
             """
     }
 
-    private func state(_ ones: [UInt32], _ others: [UInt32]) -> (cssClass: String, text: String) {
+    private func state(_ ones: [NodeID], _ others: [NodeID]) -> (cssClass: String, text: String) {
         let links = ones.flatMap { one in others.map { [one, $0] } }
         let down = links.count(where: cut.contains)
         guard down > 0 else { return ("link", roundTrip(ones, others).map(Readable.milliseconds) ?? "–") }
@@ -40,16 +40,16 @@ extension MapDrawing {
     }
 
     /// The median over all pairs of nodes, in milliseconds. `nil` = no node knows it.
-    private func roundTrip(_ ones: [UInt32], _ others: [UInt32]) -> Double? {
+    private func roundTrip(_ ones: [NodeID], _ others: [NodeID]) -> Double? {
         let times = snapshot.status.nodes.flatMap { node -> [Double] in
             let peers = ones.contains(node.id) ? others : others.contains(node.id) ? ones : []
-            return (node.speed?.links ?? []).filter { peers.contains($0.peer) }.map(\.roundTripMs)
+            return (node.speed?.links ?? []).filter { peers.contains(NodeID($0.peer)) }.map(\.roundTripMs)
         }.sorted()
         return times.isEmpty ? nil : times[times.count / 2]
     }
 
     /// Whether an injected partition leaves a node no other node to reach.
-    func isIsolated(_ node: UInt32) -> Bool {
+    func isIsolated(_ node: NodeID) -> Bool {
         !cut.isEmpty && snapshot.status.nodes.allSatisfy { $0.id == node || cut.contains([node, $0.id]) }
     }
 

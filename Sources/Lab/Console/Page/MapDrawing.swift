@@ -1,7 +1,9 @@
-import SuanpanLocalCluster
+import SuanpanAdmin
+import SuanpanClearingModel
 import SuanpanReports
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 /// The cities, their nodes, and the links between them, as a drawing. A click on a part of it opens the dialog with the
 /// faults that fit.
@@ -15,17 +17,17 @@ struct MapDrawing {
     let snapshot: ClusterSnapshot
     let isReadOnly: Bool
     /// The links with an injected partition.
-    let cut: Set<[UInt32]>
+    let cut: Set<[NodeID]>
     let layout: MapLayout
     /// By leader; 0 = no leader.
-    private let groups: [UInt32: [ClusterStatus.Group]]
+    private let groups: [NodeID: [ClusterStatus.Group]]
     private let hasSquares: Bool
 
     init(_ snapshot: ClusterSnapshot, isReadOnly: Bool) {
         self.snapshot = snapshot
         self.isReadOnly = isReadOnly
         cut = snapshot.faults.partitionedLinks
-        groups = Dictionary(grouping: snapshot.status.groups) { $0.leader ?? 0 }
+        groups = Dictionary(grouping: snapshot.status.groups) { $0.leader ?? .zero }
         hasSquares = snapshot.status.shards.count <= Self.mostSquares
         // One node may lead all shards.
         let rows = hasSquares ? (snapshot.status.groups.count + Self.columns - 1) / Self.columns : 1
@@ -96,7 +98,7 @@ struct MapDrawing {
             transform='translate(\(position.x) \(position.y))'>\
             <title>\(name) in \(node.dataCentre): \(problem ?? change ?? "running"), \(task)</title>\
             <rect class='disc' x='-17' y='-17' width='34' height='34' rx='\(corner)'/>\(slash)\
-            <text class='digits' y='5'>\(Int(node.id))</text>\
+            <text class='digits' y='5'>\(node.id.description)</text>\
             \(hasSquares ? squares(led) : number(led))\(caption(problem ?? change, below: led))</g>
 
             """
@@ -107,7 +109,7 @@ struct MapDrawing {
         let squares = led.enumerated().map { number, group -> Markup in
             let (row, column) = number.quotientAndRemainder(dividingBy: Self.columns)
             let (x, y) = (Double(column) * Self.pitch - width / 2, MapLayout.radius + 8 + Double(row) * Self.pitch)
-            let cssClass = group.id == 0 ? "shard directory" : "shard"
+            let cssClass = group.id == .directory ? "shard directory" : "shard"
             return """
                 <rect class='\(cssClass)' x='\(x)' y='\(y)' width='7' height='7'>\
                 <title>\([group].named)</title></rect>
@@ -117,7 +119,7 @@ struct MapDrawing {
     }
 
     private func number(_ led: [ClusterStatus.Group]) -> Markup {
-        let count = led.count { $0.id != 0 }
+        let count = led.count { $0.id != .directory }
         return count == 0 ? "" : "<text y='34'>\(count.counted("shard"))</text>"
     }
 

@@ -1,5 +1,6 @@
 import Glibc
-import SuanpanLocalCluster
+import SuanpanAdmin
+import SuanpanClearingModel
 
 /// Where cities and nodes stand on the map. Cities stand on a ring, the data centres of a city side by side, and their
 /// nodes in rows.
@@ -15,7 +16,7 @@ struct MapLayout {
         /// Where the names of its data centres stand, from its corner. A single data centre is not named.
         private(set) var labels: [(nodes: [ClusterStatus.Node], offset: Point)] = []
         /// The middle of each node's circle, from its corner.
-        private var offsets: [UInt32: Point] = [:]
+        private var offsets: [NodeID: Point] = [:]
         private(set) var size = Point.zero
         fileprivate(set) var middle = Point.zero
 
@@ -41,7 +42,7 @@ struct MapLayout {
             }
         }
 
-        func position(of node: UInt32) -> Point { corner + offsets[node, default: .zero] }
+        func position(of node: NodeID) -> Point { corner + offsets[node, default: .zero] }
 
         /// Where a line from the middle of the city to a point leaves the city.
         func edge(towards point: Point) -> Point {

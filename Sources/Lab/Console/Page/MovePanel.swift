@@ -1,7 +1,8 @@
+import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanText
+import SuanpanWorkspace
 
 /// The moves of replicas, why they wait, and the buttons that add, decommission and rebalance nodes.
 struct MovePanel {
@@ -40,7 +41,7 @@ struct MovePanel {
 
     private func summary(_ changes: ClusterStatus.Changes) -> String {
         var parts = [("dead:", changes.dead), ("decommissioning", changes.leaving)].filter { !$0.1.isEmpty }
-            .map { "\($0.0) \($0.1.map { NodeID($0) }.named)" }
+            .map { "\($0.0) \($0.1.named)" }
         if changes.isRebalancing { parts.append("rebalancing") }
         let (progress, left) = (changes.progress, changes.progress.movesLeft)
         if left > 0 { parts.append(progress.blockers.isEmpty ? progress.text : "\(left.counted("move")) left") }
@@ -50,8 +51,8 @@ struct MovePanel {
     private func table(_ moves: [ClusterStatus.Changes.Move]) -> Markup {
         let rows = moves.map { move -> Markup in
             """
-            <tr><td>\(ShardID(move.shard).description)</td><td>\(move.from.map { "node \($0)" } ?? "a lost disk")</td>\
-            <td>node \(Int(move.to))</td><td>\(Bars([(value: move.share, look: .blue)], to: 1).markup)</td>\
+            <tr><td>\(move.shard.description)</td><td>\(move.from.map { "node \($0)" } ?? "a lost disk")</td>\
+            <td>node \(move.to.description)</td><td>\(Bars([(value: move.share, look: .blue)], to: 1).markup)</td>\
             <td class='number'>\(Readable.whole(100 * move.share))%</td></tr>
 
             """
@@ -61,7 +62,7 @@ struct MovePanel {
 
     // MARK: - Offers
 
-    private var leaving: [UInt32] { status.changes?.leaving ?? [] }
+    private var leaving: [NodeID] { status.changes?.leaving ?? [] }
     private var staying: [ClusterStatus.Node] { status.nodes.filter { !leaving.contains($0.id) } }
     private var isRebalancing: Bool { status.changes?.isRebalancing ?? false }
 

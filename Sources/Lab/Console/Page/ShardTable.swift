@@ -1,6 +1,7 @@
+import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanLocalCluster
 import SuanpanReports
+import SuanpanWorkspace
 
 /// A row for each shard, and a column for each node: who leads, who follows, and whose replica is not voting.
 struct ShardTable {
@@ -36,7 +37,7 @@ struct ShardTable {
     }
 
     private func table(_ groups: [ClusterStatus.Group]) -> Markup {
-        let names = status.nodes.map { node -> Markup in "<th title='\(node.dataCentre)'>\(Int(node.id))</th>" }
+        let names = status.nodes.map { node -> Markup in "<th title='\(node.dataCentre)'>\(node.id.description)</th>" }
         return """
             <div class='wide'><table class='shards'>
             <tr><th>shard</th>\(names)<th title='The last failover time of the shard'>failover</th></tr>
@@ -51,11 +52,11 @@ struct ShardTable {
         let cells = status.nodes.map { node -> Markup in
             guard group.replicas.contains(node.id) || share(of: group, on: node) != nil else { return "<td></td>" }
             let (cssClass, words) = part(of: node, in: group)
-            return "<td><i class='\(cssClass)' title='node \(Int(node.id)) \(words)'>\(cssClass)</i></td>"
+            return "<td><i class='\(cssClass)' title='node \(node.id.description) \(words)'>\(cssClass)</i></td>"
         }
         let time: String = group.failoverMs.map(Readable.milliseconds) ?? ""
         let failover: Markup = group.leader == nil ? "<td class='bad'>no leader</td>" : "<td>\(time)</td>"
-        let name = "\(ShardID(group.id))"
+        let name = "\(group.id)"
         return "<tr data-key='\(name)'><th>\(name)</th>\(cells)\(failover)</tr>\n"
     }
 

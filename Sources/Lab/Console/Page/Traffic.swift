@@ -1,8 +1,9 @@
+import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanText
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// What the nodes have counted lately: the outcomes of all payments, and what each node uses.
 struct Traffic: Sendable {
@@ -11,9 +12,9 @@ struct Traffic: Sendable {
     private static let mostReasons = 5
 
     /// The last metrics of each node, with their time in seconds of the monotonic clock.
-    private var last: [UInt32: (time: Double, meters: NodeMeters)] = [:]
+    private var last: [NodeID: (time: Double, meters: NodeMeters)] = [:]
     /// Of the nodes that have responded to the last poll, and to an earlier one.
-    private var uses: [UInt32: (cores: Double, residentBytes: Double, bytesPerSecond: Double)] = [:]
+    private var uses: [NodeID: (cores: Double, residentBytes: Double, bytesPerSecond: Double)] = [:]
     private var polls: [Poll] = []
 
     /// What has happened between two polls.
@@ -25,7 +26,7 @@ struct Traffic: Sendable {
         var failed: [Availability.Cause: Double] = [:]
         /// The share of the time in which each shard could decide. A replica that was cut off knows less than the
         /// others, so the highest share counts. A shard is missing if none of its nodes has responded.
-        var available: [UInt16: Double] = [:]
+        var available: [ShardID: Double] = [:]
 
         mutating func add(_ now: NodeMeters, since old: NodeMeters) {
             decisions.merge(now.decisions.growth(since: old.decisions), uniquingKeysWith: +)
@@ -40,7 +41,7 @@ struct Traffic: Sendable {
         }
     }
 
-    mutating func add(_ all: [UInt32: NodeMeters], at time: Double) {
+    mutating func add(_ all: [NodeID: NodeMeters], at time: Double) {
         last = last.filter { time - $0.value.time < Self.seconds }
         polls.removeAll { time - $0.time >= Self.seconds }
         uses = [:]
@@ -102,7 +103,7 @@ struct Traffic: Sendable {
 
     func nodes(_ status: ClusterStatus) -> Markup {
         let rows = status.nodes.map { node -> Markup in
-            let name: Markup = "<td>\(Int(node.id)) <span class='soft'>\(node.dataCentre)</span></td>"
+            let name: Markup = "<td>\(node.id.description) <span class='soft'>\(node.dataCentre)</span></td>"
             guard node.state == .running, let use = uses[node.id] else {
                 let look = node.state == .running ? "soft" : "bad"
                 return "<tr>\(name)<td class='\(look)' colspan='5'>\(node.state.rawValue)</td></tr>\n"

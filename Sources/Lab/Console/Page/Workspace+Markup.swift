@@ -1,5 +1,6 @@
-import SuanpanLocalCluster
+import SuanpanCommandSupport
 import SuanpanReports
+import SuanpanWorkspace
 
 extension Workspace {
     /// A text that may end with a command. People can copy the command as it stands: it names the workspace.
@@ -11,4 +12,9 @@ extension Workspace {
         }
         return "\(words)"
     }
+}
+
+extension Error {
+    /// The message for the page. Its suggested commands name the console's workspace.
+    var shown: String { "\(self)".naming(workspace: Terminal.workspace) }
 }

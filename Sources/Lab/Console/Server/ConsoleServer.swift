@@ -2,8 +2,8 @@ import Glibc
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import SuanpanCommandSupport
 import SuanpanHTTP
-import SuanpanLocalCluster
 import SuanpanText
 
 /// The limits and intervals of the console's server.
@@ -62,10 +62,11 @@ package struct ConsoleServer: Sendable {
                 .childChannelInitializer { channel in loop.makeCompletedFuture { try http.value.accept(channel) } }
                 .bind(host: "127.0.0.1", port: port).get()
         } catch let error as IOError where error.errnoCode == EADDRINUSE {
-            throw LaunchError.failed(
+            throw Failure(
+                .portInUse,
                 "port \(port) is in use: another process listens there. 'suanpan console --port 0' takes any free port")
         } catch {
-            throw LaunchError.failed("cannot listen on port \(port) of 127.0.0.1: \(error)")
+            throw Failure(.portInUse, "cannot listen on port \(port) of 127.0.0.1: \(error)")
         }
         let gate = ConsoleGate(
             port: listener.localAddress?.port ?? port,

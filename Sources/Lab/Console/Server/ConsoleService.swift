@@ -5,7 +5,6 @@ import SuanpanConfiguration
 import SuanpanEmbedded
 import SuanpanFaults
 import SuanpanHTTP
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanText
 import SuanpanWorkload
@@ -52,7 +51,7 @@ struct ConsoleService: Sendable {
         do {
             try await serve(request.get(), on: connection)
         } catch {
-            let refusal = error as? HTTPError ?? HTTPError(.conflict, "\(error)")
+            let refusal = error as? HTTPError ?? HTTPError(.conflict, error.shown)
             let text = JSON.text(["error": refusal.description])
             connection.send(HTTPResponse(refusal, text: text, type: "application/json; charset=utf-8"))
         }

@@ -1,10 +1,10 @@
 import SuanpanClient
 import SuanpanHTTP
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanText
 import SuanpanWire
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// Polls the cluster, and sends the readers of `/events` what has changed. Without a reader, it asks the cluster
 /// nothing.
@@ -85,7 +85,7 @@ actor ConsoleWatch {
             let snapshot = try await source.snapshot()
             state.update(snapshot)
         } catch {
-            state.fail("\(error)")
+            state.fail(error.shown)
         }
         if !Task.isCancelled { publish() }
     }
@@ -140,7 +140,7 @@ actor ConsoleWatch {
                 let result = try await source.load(plan)
                 state.events.add(.soft, "load ended: \(result.accepted.counted("payment")) accepted")
             } catch {
-                state.events.add(.bad, Task.isCancelled ? "load stopped" : "load failed: \(error)")
+                state.events.add(.bad, Task.isCancelled ? "load stopped" : "load failed: \(error.shown)")
             }
             (load, state.load) = (nil, nil)
         }

@@ -1,6 +1,6 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
-import SuanpanLocalCluster
 import SuanpanSettlement
 import SuanpanWire
 

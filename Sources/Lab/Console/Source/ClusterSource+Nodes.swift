@@ -1,7 +1,9 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanGrowth
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 /// Changes the map.
 extension ClusterSource {
@@ -9,7 +11,7 @@ extension ClusterSource {
     private static let mostMoves = 6
 
     package nonisolated func preview(_ change: NodeChange) async throws -> [String] {
-        let plan = try await MapEditor(workspace).plan(MapChange(change))
+        let plan = try await MapEditor(workspace.admin).plan(MapChange(change))
         let (preview, moves) = (plan.preview, plan.preview.moves)
         let bytes = moves.reduce(0) { $0 + $1.bytes }
         let sum = "\(moves.count.counted("move")), \(bytes.sizeText), about \(preview.seconds.timeText)"
@@ -22,7 +24,7 @@ extension ClusterSource {
     }
 
     package nonisolated func begin(_ change: NodeChange) async throws {
-        try await MapEditor(workspace).begin(MapChange(change))
+        try await MapEditor(workspace.admin).begin(MapChange(change))
     }
 }
 
@@ -31,8 +33,8 @@ extension MapChange {
         self =
             switch change {
             case .add(let city): .add([NewNode(city: city)], rebalance: true)
-            case .decommission(let node): .decommission([NodeID(node)])
-            case .keep(let node): .keep([NodeID(node)])
+            case .decommission(let node): .decommission([node])
+            case .keep(let node): .keep([node])
             case .rebalance: .rebalance(true)
             case .cancelRebalance: .rebalance(false)
             }

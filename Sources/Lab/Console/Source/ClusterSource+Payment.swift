@@ -1,10 +1,12 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanCommandSupport
-import SuanpanLocalCluster
 import SuanpanReports
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 /// The trace of one payment: what 'suanpan payment' says, and what the nodes know besides.
 extension ClusterSource {
@@ -26,7 +28,7 @@ extension ClusterSource {
 
     /// The outcome is known. So no error may hide it: a fact that cannot be found is left out.
     private func facts(_ decision: Decision, _ payment: Instruction?) async -> [(name: String, text: String)] {
-        let views = (try? await workspace.reports())?.flatMap(\.shards) ?? []
+        let views = (try? await workspace.admin.reports())?.flatMap(\.shards) ?? []
         // An earlier leader may not know yet that it is replaced.
         let leader = views.filter { $0.id == decision.shard.rawValue && $0.isLeader }.max { $0.term < $1.term }
         let nodes = (leader?.replicas ?? []).filter { $0.match >= decision.index }.map { NodeID($0.node) }

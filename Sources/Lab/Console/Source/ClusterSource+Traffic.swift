@@ -1,7 +1,9 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
-import SuanpanLocalCluster
+import SuanpanCommandSupport
+import SuanpanSupervisor
 import SuanpanWire
 import SuanpanWorkload
 
@@ -10,9 +12,9 @@ extension ClusterSource {
     /// So many records of each shard are read again for a page that has just opened.
     private static let recentRecords: UInt64 = 20
 
-    package nonisolated func meters() async throws -> [UInt32: NodeMeters] {
+    package nonisolated func meters() async throws -> [NodeID: NodeMeters] {
         let pages = try await Nodes(of: workspace, topology()).metrics()
-        return pages.reduce(into: [:]) { $0[$1.key.rawValue] = NodeMeters($1.value) }
+        return pages.mapValues { NodeMeters($0) }
     }
 
     package nonisolated func follow(withRecent: Bool, _ receive: @Sendable ([FeedLine]) async -> Bool) async throws {
@@ -46,9 +48,9 @@ extension ClusterSource {
     package nonisolated func pay() async throws -> TransactionID {
         let population = try simulated()
         let institution = population.instructing[0].participant
-        let client = try Access.asParticipant(institution, workspace, timeout: .seconds(5))
+        let client = try workspace.admin.asParticipant(institution, timeout: .seconds(5))
         defer { client.close() }
-        let id = try await workspace.query {
+        let id = try await querying {
             try await client.newID(debtor: population.banks[0].participant, instructing: institution)
         }
         var payment = Instruction(
@@ -70,7 +72,8 @@ extension ClusterSource {
     private nonisolated func simulated() throws -> Population {
         let state = try workspace.state()
         guard state.hasBanks, state.participants > 0 else {
-            throw LaunchError.failed(
+            throw Failure(
+                .notAllowed,
                 "the console pays only in a cluster with generated participants and simulated banks: use "
                     + "'suanpan pay' or 'suanpan load'")
         }

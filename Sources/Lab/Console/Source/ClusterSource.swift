@@ -1,8 +1,11 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanFiles
+import SuanpanSupervisor
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// The cluster of a workspace, behind its console. A call that fails changes nothing for the next one.
 ///
@@ -53,7 +56,7 @@ package actor ClusterSource: ConsoleSource {
     /// The client for subscriptions. It has no connections but theirs.
     func subscriber() throws -> SuanpanClient {
         _ = try topology()
-        let regulator = try follower ?? Access.asRegulator(workspace)
+        let regulator = try follower ?? workspace.admin.asRegulator()
         follower = regulator
         return regulator
     }
@@ -61,7 +64,7 @@ package actor ClusterSource: ConsoleSource {
     /// Runs a query as a regulator. After an error, the next query gets a new client: the certificates may be new.
     func query<Value>(_ query: (SuanpanClient) async throws -> Value) async throws -> Value {
         _ = try topology()
-        let regulator = try client ?? Access.asRegulator(workspace, timeout: .seconds(3))
+        let regulator = try client ?? workspace.admin.asRegulator(timeout: .seconds(3))
         client = regulator
         do {
             return try await query(regulator)

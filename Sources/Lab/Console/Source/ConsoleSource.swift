@@ -1,9 +1,11 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanFaults
-import SuanpanLocalCluster
 import SuanpanReports
+import SuanpanSupervisor
 import SuanpanWire
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// The cluster behind a console: what the console shows, and what its buttons do. `ClusterSource` is the real one.
 ///
@@ -14,7 +16,7 @@ package protocol ConsoleSource: Sendable {
     /// The settlement windows, and the participants' liquidity and names.
     func clearing() async throws -> ClearingSnapshot
     /// The metrics of the nodes that respond, by their ids.
-    func meters() async throws -> [UInt32: NodeMeters]
+    func meters() async throws -> [NodeID: NodeMeters]
     /// Passes on new authorisation requests and outcomes, until `receive` returns `false`.
     ///
     /// - Parameter withRecent: whether some earlier ones come too.
@@ -43,9 +45,9 @@ package protocol ConsoleSource: Sendable {
 package enum NodeChange: Codable, Hashable, Sendable {
     /// Starts one more node on this machine, and moves replicas to it.
     case add(city: String)
-    case decommission(node: UInt32)
+    case decommission(node: NodeID)
     /// Cancels a decommission.
-    case keep(node: UInt32)
+    case keep(node: NodeID)
     case rebalance
     case cancelRebalance
 }

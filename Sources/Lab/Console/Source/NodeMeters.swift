@@ -9,7 +9,7 @@ package struct NodeMeters: Sendable {
     /// The final outcomes of payments.
     private(set) var decisions: [Outcome: Double] = [:]
     /// The seconds in which each shard could decide payments, and those in which it could not.
-    private(set) var shardSeconds: [UInt16: (available: Double, unavailable: Double)] = [:]
+    private(set) var shardSeconds: [ShardID: (available: Double, unavailable: Double)] = [:]
     /// The payments that have failed by the network's fault.
     private(set) var failed: [Availability.Cause: Double] = [:]
 
@@ -24,8 +24,10 @@ package struct NodeMeters: Sendable {
         writtenBytes = samples["suanpan_log_written_bytes_total"] ?? 0
         let prefix = "suanpan_shard_available_seconds_total{shard=\""
         for (name, available) in samples where name.hasPrefix(prefix) {
-            guard let shard = UInt16(name.dropFirst(prefix.count).dropLast(2)) else { continue }
-            let label = "shard=\"\(shard)\""
+            guard let shard = UInt16(name.dropFirst(prefix.count).dropLast(2)).map(ShardID.init(rawValue:)) else {
+                continue
+            }
+            let label = "shard=\"\(shard.rawValue)\""
             shardSeconds[shard] = (available, samples["suanpan_shard_unavailable_seconds_total{\(label)}"] ?? 0)
             for cause in Availability.Cause.allCases {
                 let count = samples["suanpan_shard_failed_payments_total{\(label),cause=\"\(cause.rawValue)\"}"]

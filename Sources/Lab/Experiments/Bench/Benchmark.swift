@@ -1,8 +1,10 @@
 import ServiceLifecycle
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanFiles
 import SuanpanText
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// Runs the cases of the benchmark. A case is a scenario, and gets a cluster of its own.
 package struct Benchmark: Sendable {
@@ -74,7 +76,7 @@ package struct Benchmark: Sendable {
         (light.load.rate, light.load.seconds, light.load.warmUp) = (rate, nil, 0)
         let steps = try await measure(light, on: testbed, isLast: false)
         if let why = steps.faults.compactMap(\.failure).first ?? steps.lastingOutage ?? steps.failures.first {
-            throw LaunchError.failed("the nodes did not change: \(why)")
+            throw Failure(.experiment, "the nodes did not change: \(why)")
         }
         var last = try await measure(full, on: testbed)
         last.load.generatorLimited = last.load.generatorLimited || first.load.generatorLimited
@@ -101,14 +103,14 @@ package struct Benchmark: Sendable {
         }
         if isVerbose { log("    \(LoadInterval.heading)") }
         var run = try await experiment.run()
-        if run.interrupted { throw LaunchError.interrupted }
+        if run.interrupted { throw Failure.interrupted }
         run.conditions["commit"] = commit
         if let failure = run.deadBank?.failure { run.serviceFailures.append(failure) }
         if scenario.load.payments != nil { run.restartSeconds = try await cancelWhenGracefulShutdown(testbed.restart) }
         return run
     }
 
-    func requireSpace(_ needed: UInt64, for name: String) throws(LaunchError) {
+    func requireSpace(_ needed: UInt64, for name: String) throws(Failure) {
         guard let free = FileStore.freeBytes(root), free < needed else { return }
         throw .configuration(
             "the case \(name) needs \((needed >> 30) + 1) GB of disk, \(root) has \(free >> 30) GB free")

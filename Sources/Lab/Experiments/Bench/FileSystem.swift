@@ -1,5 +1,6 @@
 import Glibc
-import SuanpanLocalCluster
+import SuanpanCommandSupport
+import SuanpanFiles
 
 /// The file system that contains a directory.
 package struct FileSystem: Sendable {
@@ -36,7 +37,7 @@ package struct FileSystem: Sendable {
     /// Throws an error if the directory is in memory, because a sync takes no time there.
     ///
     /// - Parameter flag: the flag with which the user can name another directory.
-    package func check(_ directory: String, flag: String = "--dir") throws(LaunchError) {
+    package func check(_ directory: String, flag: String = "--dir") throws(Failure) {
         guard type == "tmpfs" || type == "ramfs" else { return }
         throw .configuration(
             "\(directory) is on \(type), in memory: a sync costs nothing there, and the figures would say nothing of a "

@@ -1,5 +1,5 @@
 import Glibc
-import SuanpanLocalCluster
+import SuanpanFiles
 
 /// Describes this machine, and measures the CPU time of all its cores.
 package enum Host {

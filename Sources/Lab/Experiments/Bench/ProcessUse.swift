@@ -1,5 +1,5 @@
 import Glibc
-import SuanpanLocalCluster
+import SuanpanFiles
 import SuanpanText
 import SuanpanWorkload
 

@@ -1,8 +1,8 @@
 import ServiceLifecycle
 import SuanpanClearingModel
 import SuanpanFaults
-import SuanpanLocalCluster
 import SuanpanText
+import SuanpanWorkspace
 
 /// A case of the benchmark that shows how the costs of one node grow with what it stores. It is no scenario: it has
 /// no journal and no audit, and it checks its conditions itself.

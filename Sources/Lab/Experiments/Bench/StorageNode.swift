@@ -1,11 +1,15 @@
 import Glibc
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanHTTP
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// The only node of a `StorageCase`: what the case does to it, and reads from it.
 struct StorageNode {
@@ -19,7 +23,7 @@ struct StorageNode {
     private var workspace: Workspace { testbed.workspace }
 
     func identity() throws -> ClientIdentity { try Access.identity(Certificates.name(of: sender), workspace) }
-    func client() throws -> SuanpanClient { try Access.asParticipant(sender, workspace, timeout: Self.patience) }
+    func client() throws -> SuanpanClient { try workspace.admin.asParticipant(sender, timeout: Self.patience) }
 
     func send(
         _ numbers: Range<Int>, batch: Int = 8_000, _ record: @escaping @Sendable (Int) -> Instruction
@@ -48,11 +52,11 @@ struct StorageNode {
 
     /// Closes the day while the node runs, and has loaded what it needs for an open day.
     func close(_ day: BusinessDay) async throws {
-        let version = try await workspace.change([.calendar(CalendarOverrides(heldFrom: day))])
+        let version = try await workspace.admin.change([.calendar(CalendarOverrides(heldFrom: day))])
         try await require("the held day") { try await testbed.status().groups(behind: version).isEmpty }
         try await begin(day.next)
         try await awaitQuiet()
-        try await workspace.change([.calendar(CalendarOverrides())])
+        try await workspace.admin.change([.calendar(CalendarOverrides())])
         try await awaitDays { $0.lowerBound > day }
         try await awaitQuiet()
     }
@@ -76,7 +80,7 @@ struct StorageNode {
 
     private func require(_ what: String, _ isMet: () async throws -> Bool) async throws {
         if try await waitUntil(every: .milliseconds(10), for: Self.patience, isMet) { return }
-        throw LaunchError.timeout(
+        throw Failure.timeout(
             waitingFor: what, Self.patience, state: try await testbed.status().health.text(in: workspace))
     }
 
@@ -93,7 +97,7 @@ struct StorageNode {
     func kernelFigure(_ file: String, _ label: String) async throws -> UInt64 {
         let path = "/proc/\(try await process())/\(file)"
         guard let number = FileStore.read(path)?.number(after: label) else {
-            throw LaunchError.failed("\(path) has no '\(label)'")
+            throw Failure(.experiment, "\(path) has no '\(label)'")
         }
         return number
     }

@@ -1,6 +1,6 @@
 import SuanpanClearingModel
 import SuanpanClient
-import SuanpanLocalCluster
+import SuanpanCommandSupport
 import SuanpanText
 import SuanpanWorkload
 
@@ -77,8 +77,8 @@ actor StorageRun {
         let counts = try await node.send(stored..<end) { [payments] in payments.payment($0) }
         let seconds = began.duration(to: .now) / .seconds(1)
         guard counts[.accepted] == count else {
-            throw LaunchError.failed(
-                "a payment after the first \(stored.grouped) was not accepted: \(counts.lastOther)")
+            throw Failure(
+                .experiment, "a payment after the first \(stored.grouped) was not accepted: \(counts.lastOther)")
         }
         stored = end
         return (Double((try await node.use() - before).cpu.total) / 1_000 / Double(count), Double(count) / seconds)

@@ -1,9 +1,11 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanWire
 import SuanpanWorkload
+import SuanpanWorkspace
 import Synchronization
 
 /// Keeps the subscribers' journal and the banks' books during a run, and closes the books after it.
@@ -28,7 +30,7 @@ final class Bookkeeper: Sendable {
 
     /// Waits until the bureaus are notified of everything that is decided now, or until the time is over.
     func awaitBureaus(_ count: Int, for seconds: Double) async throws {
-        let client = try Access.asOperator(testbed.workspace)
+        let client = try testbed.workspace.admin.asOperator()
         defer { client.close() }
         let shards = try await client.windowStatuses().compactMap(\.reply)
         try await waitUntil(for: .seconds(seconds)) {
@@ -41,7 +43,7 @@ final class Bookkeeper: Sendable {
 
     /// Cuts off the last window, and compares. Call it when every payment has its outcome.
     func close(bureaus: Int, settles: Bool) async throws -> BookCheck {
-        let client = try Access.asOperator(testbed.workspace)
+        let client = try testbed.workspace.admin.asOperator()
         defer { client.close() }
         var check = BookCheck()
         check.errors[.refund] = try await exceedCaps()

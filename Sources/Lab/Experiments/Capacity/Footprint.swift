@@ -1,6 +1,6 @@
 import Glibc
 import SuanpanClearingModel
-import SuanpanLocalCluster
+import SuanpanFiles
 
 /// What payments take in the logs of the nodes.
 struct Footprint {

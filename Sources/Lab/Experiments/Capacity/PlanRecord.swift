@@ -21,7 +21,7 @@ package struct PlanRecord: Codable, Hashable, Sendable {
 
     /// A measured cluster that goes on running.
     package struct Running: Codable, Hashable, Sendable {
-        /// What commands need to find it (`Workspace.flag`).
+        /// What commands need to find it (`Workspace.dirOption`).
         package var flag: String
         /// The city of each node.
         package var cities: [String]

@@ -1,7 +1,10 @@
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
 import SuanpanReports
+import SuanpanSupervisor
+import SuanpanWorkspace
 
 /// Measures a cluster's capacity.
 ///
@@ -42,7 +45,7 @@ package final class PlanRun {
         _ record: PlanRecord, in workspace: Workspace, isOwn: Bool, seconds: Double,
         log: @escaping @Sendable (String) -> Void
     ) async throws -> (record: PlanRecord, failure: (any Error)?) {
-        if !isOwn, try workspace.isElsewhere(), try workspace.supervision() == nil {
+        if !isOwn, workspace.admin.processes == nil, try workspace.supervision() == nil {
             return try await Supervisor.visit(workspace) { _ in
                 try await measure(record, in: workspace, isOwn: false, seconds: seconds, log: log)
             }
@@ -104,8 +107,7 @@ package final class PlanRun {
         stage.log("maximum throughput")
         let rate = try await stage.fastest(seconds: seconds)
         guard rate > 0 else {
-            throw LaunchError.failed(
-                "the cluster accepts no payments: 'suanpan cluster status\(stage.workspace.flag)' shows why")
+            throw Failure(.experiment, "the cluster accepts no payments: 'suanpan cluster status' shows why")
         }
         record.references.append(rate)
         stage.log("    \(Readable.whole(rate)) TPS; \(timeLeft)")

@@ -1,6 +1,6 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
 import SuanpanWorkload
 
 /// The experiments of a plan, on the cluster as it is now.
@@ -91,8 +91,8 @@ extension PlanStage {
     private func run(_ experiment: Experiment) async throws -> RunRecord {
         isUsed = true
         let run = try await experiment.run()
-        if run.interrupted { throw LaunchError.interrupted }
-        if let failure = run.faults.first?.failure { throw LaunchError.failed("no power-off: \(failure)") }
+        if run.interrupted { throw Failure.interrupted }
+        if let failure = run.faults.first?.failure { throw Failure(.experiment, "no power-off: \(failure)") }
         // A trial that a crashed node has ended says nothing about the rate.
         try await testbed.supervisor.requireChildren(during: "a trial")
         if loss == .nothing { footprint.add(run, on: testbed) }

@@ -1,9 +1,13 @@
 import ServiceLifecycle
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanFiles
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// The testbed of a plan, and what it has lost at the moment.
 ///
@@ -119,13 +123,13 @@ final class PlanStage {
                 payments * part * Self.reserve * (StorageCost.usualLog + StorageCost.id)
                 + Double(Limits.diskReserveBytes + Limits.segmentBytes)
             guard let free = node.freeBytes.map({ Double($0) }), free < disk else { continue }
-            throw LaunchError.configuration(
+            throw Failure.configuration(
                 "the disk of node \(node.id) is too small for the next trial: \(free.bytes) are free, and "
                     + "\(disk.bytes) are needed. Free space, or lower the --budget")
         }
     }
 
-    private func shortage(_ payments: Double) -> LaunchError? {
+    private func shortage(_ payments: Double) -> Failure? {
         let topology = testbed.topology
         let copies = payments * Double(topology.placements[0].nodes.count) * Self.reserve
         let reserve = Limits.diskReserveBytes + Limits.segmentBytes * topology.nodes.count
@@ -142,7 +146,8 @@ final class PlanStage {
         let memory = StorageCost.memory(openIDs: copies, refundRows: 0, replicas: replicas)
         let free = Double(Host.freeMemoryBytes)
         guard free < memory else { return nil }
-        return .failed(
+        return Failure(
+            .experiment,
             "this machine has too little memory for the next trial: \(free.bytes) are free, and \(memory.bytes) are "
                 + "needed. End other programs")
     }
@@ -153,18 +158,17 @@ final class PlanStage {
     func nodes(of loss: Trial.Loss) async throws -> [NodeID]? {
         let status = try await testbed.status()
         guard let busiest = status.busiest else {
-            throw LaunchError.failed(
-                "no node leads a shard now: 'suanpan cluster status\(workspace.flag)' shows what is wrong")
+            throw Failure(.experiment, "no node leads a shard now: 'suanpan cluster status' shows what is wrong")
         }
         let nodes = status.nodes.filter { loss == .city ? $0.city == busiest.city : $0.id == busiest.id }
-            .map { NodeID($0.id) }
+            .map(\.id)
         return status.warning(without: nodes) == nil ? nodes : nil
     }
 
     func powerOff(_ loss: Trial.Loss) async throws -> Fault {
         if let nodes = try await nodes(of: loss) { return .powerOff(.list(nodes)) }
-        throw LaunchError.failed(
-            "shards would stop without this \(loss.rawValue): 'suanpan cluster status\(workspace.flag)' shows why")
+        throw Failure(
+            .experiment, "shards would stop without this \(loss.rawValue): 'suanpan cluster status' shows why")
     }
 
     /// Makes the cluster whole again.

@@ -1,10 +1,13 @@
 import Glibc
 import ServiceLifecycle
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanFiles
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// An experiment that keeps its results in a directory.
 ///
@@ -27,7 +30,7 @@ package struct ChaosRun: Sendable {
     private let scenario: Scenario
 
     /// - Parameter directory: with `nil`, time and name of the run make one.
-    package init(_ scenario: Scenario, in directory: String?) throws(LaunchError) {
+    package init(_ scenario: Scenario, in directory: String?) throws(Failure) {
         self.scenario = scenario
         self.directory = directory ?? "chaos/\(Clocks.wall().stamp)-\(scenario.name)"
         guard (FileStore.names(self.directory) ?? []).isEmpty else {
@@ -61,7 +64,7 @@ package struct ChaosRun: Sendable {
             log(LoadInterval.heading)
             var record = try await experiment.run()
             record.ignoresTimes = ignoresTimes
-            let verdict = try write(&record, flag: testbed.isOwn ? "" : existing.flag)
+            let verdict = try write(&record, flag: testbed.isOwn ? "" : existing.dirOption)
             // That a run was interrupted is no reason to keep it.
             let isKept = keeps.contains(record.interrupted && verdict != .failed ? .valid : verdict)
             await end(testbed, keeping: isKept)

@@ -1,3 +1,4 @@
+import SuanpanClearingModel
 import SuanpanFaults
 import SuanpanText
 import SuanpanWorkload
@@ -49,7 +50,7 @@ extension Evaluation {
         /// The lengths of the outages, in milliseconds, the shortest first. `silentShards` are not among them.
         package var outages: [Double] { figures.values.filter(\.isFinite) }
         /// The shards that served nothing until the load ended.
-        package var silentShards: [UInt16] { shardOutages.filter { !$0.isOver }.map(\.shard) }
+        package var silentShards: [ShardID] { shardOutages.filter { !$0.isOver }.map(\.shard) }
         /// Seconds from the fault to the next steady second. `nil` if there was none, or the fault was not injected.
         package var recoveryTime: Double? { recovery?.seconds }
         /// The same from the end of the fault.

@@ -68,7 +68,7 @@ extension Evaluation {
                     "the subscribers received only \(feeds.lines) notifications: each payment needs at least one")
             }
             if let windows = run.windows, let length = run.scenario.windows, !run.scenario.mayStop,
-                Double(windows.settled) < (0.8 * windows.seconds / Double(length)).rounded(.down)
+                Double(windows.settled.rawValue) < (0.8 * windows.seconds / Double(length)).rounded(.down)
             {
                 texts.append(
                     "only \(windows.settled) windows were settled in \(Int(windows.seconds)) s, and window "

@@ -1,7 +1,7 @@
 import SuanpanClearingModel
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanText
+import SuanpanWorkspace
 
 extension Evaluation {
     /// One row for each fault. A long name takes several lines, and below it stands what else matters.
@@ -39,7 +39,7 @@ extension Evaluation.Row {
     var notes: [String] {
         guard fault.failure == nil else { return [] }
         var notes = lacksEvidence ? ["left no evidence"] : []
-        let silent = silentShards.map { ShardID($0) }
+        let silent = silentShards
         if !silent.isEmpty { notes.append("nothing served afterwards in \(silent.named)") }
         if kind.part == .map {
             notes += fault.end.map { fault.evidence + ["took \(Fixed($0 - fault.begin, 1)) s"] } ?? ["did not finish"]

@@ -1,15 +1,15 @@
 import SuanpanClearingModel
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanText
 import SuanpanWorkload
+import SuanpanWorkspace
 
 extension Evaluation {
     /// What a person reads after the run. A line has fewer than 80 columns, unless a command or a path alone is longer.
     ///
     /// - Parameters:
     ///   - directory: the directory of the run.
-    ///   - flag: what `chaos run` needs to find the cluster (`Workspace.flag`). Empty if the run made its own.
+    ///   - flag: what `chaos run` needs to find the cluster (`Workspace.dirOption`). Empty if the run made its own.
     package func text(in directory: String, flag: String = "") -> String {
         var facts = [["payments", payments]]
         if run.load.unknown > 0 {
@@ -85,7 +85,7 @@ extension Evaluation {
 
     /// What the verdict on the service leaves out.
     var unjudged: [String] {
-        let shards = Set(run.withoutQuorum.map(\.of)).sorted().map { ShardID(UInt16($0)) }
+        let shards = Set(run.withoutQuorum.map(\.of)).sorted()
         var texts = run.ignoresTimes ? ["no time is judged, because of --unlimited"] : []
         if run.isMeantToOverload {
             texts.append("only 'expect' judges a load that is meant to be too high")

@@ -49,7 +49,7 @@ extension ReportPage {
         func text(_ line: RunRecord.LogLine) -> Markup {
             // The time in the run replaces the time of day.
             let message = (LogFormat.split(line.text)?.rest ?? line.text).shortened(to: 240)
-            return "\(Fixed(line.time).description) s  node \(Int(line.node))  \(message)\n"
+            return "\(Fixed(line.time).description) s  node \(line.node.description)  \(message)\n"
         }
         let near = run.logs.filter { distance($0) <= 1 }.sorted { distance($0) < distance($1) }
         var size = 200

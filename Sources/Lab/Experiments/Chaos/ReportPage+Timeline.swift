@@ -1,3 +1,4 @@
+import SuanpanClearingModel
 import SuanpanReports
 import SuanpanWorkload
 
@@ -83,7 +84,7 @@ extension ReportPage {
     }
 
     /// The outages of a shard within a time, and the times between them. Of very many, only the longest have room.
-    static func service(of shard: UInt16, in time: ClosedRange<Double>, _ run: RunRecord) -> [Lane.Span] {
+    static func service(of shard: ShardID, in time: ClosedRange<Double>, _ run: RunRecord) -> [Lane.Span] {
         let outages = run.outages.filter { $0.shard == shard && $0.overlaps(time) }.sorted { $0.seconds > $1.seconds }
         var (spans, since) = ([Lane.Span](), time.lowerBound)
         for outage in outages.prefix(60).sorted(by: { $0.begin < $1.begin }) {

@@ -1,3 +1,4 @@
+import SuanpanClearingModel
 import SuanpanReports
 
 /// The report of a run: one HTML file, for people. Its parts, in the order of the page:
@@ -26,5 +27,5 @@ package enum ReportPage {
     /// The `id` of a fault's row on the page.
     static func id(of fault: RunRecord.Fault) -> String { "fault-\(fault.number)" }
 
-    static func name(ofShard shard: some BinaryInteger) -> String { shard == 0 ? "directory" : "shard \(shard)" }
+    static func name(ofShard shard: ShardID) -> String { shard.isDirectory ? "directory" : "shard \(shard)" }
 }

@@ -17,8 +17,8 @@ package struct GatewayBooks: Sendable {
 
     package struct Outcome: Hashable, Sendable {
         let name: String
-        let window: UInt32?
-        package init(_ name: String, window: UInt32?) { (self.name, self.window) = (name, window) }
+        let window: WindowID?
+        package init(_ name: String, window: WindowID?) { (self.name, self.window) = (name, window) }
 
         var isAccepted: Bool { name == "accepted" }
     }
@@ -29,9 +29,9 @@ package struct GatewayBooks: Sendable {
         let id: String
         let isDebit: Bool
         let amount: UInt64
-        let window: UInt32?
+        let window: WindowID?
 
-        package init(bank: ParticipantID, id: String, isDebit: Bool, amount: UInt64, window: UInt32?) {
+        package init(bank: ParticipantID, id: String, isDebit: Bool, amount: UInt64, window: WindowID?) {
             (self.bank, self.id, self.isDebit, self.amount, self.window) = (bank, id, isDebit, amount, window)
         }
 

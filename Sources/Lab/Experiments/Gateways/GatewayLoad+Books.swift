@@ -1,9 +1,11 @@
 import Foundation
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanHTTP
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanWire
+import SuanpanWorkspace
 
 /// The end of a run.
 extension GatewayLoad {
@@ -25,7 +27,7 @@ extension GatewayLoad {
                 }
             }
         }
-        let client = try Access.asOperator(workspace)
+        let client = try workspace.admin.asOperator()
         defer { client.close() }
         let last = try await client.windows().open
         _ = try await client.windows(.cutOff(last.next))

@@ -1,11 +1,13 @@
 import NIOCore
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanFaults
 import SuanpanHTTP
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 /// Three banks that pay each other through the gateways. They use only HTTPS, each with its own certificate.
 ///
@@ -30,7 +32,7 @@ actor GatewayLoad {
     struct Payment: Decodable {
         let id, outcome: String
         let amount: String?
-        let window: UInt32?
+        let window: WindowID?
     }
 
     struct Event: Decodable {
@@ -68,10 +70,11 @@ actor GatewayLoad {
                 id: $0, kind: .bank, currency: Population.currency, netDebitCap: Limits.maximumNetDebitCap,
                 responseTimeout: 50)
         }
-        let version = try await workspace.change(banks.map { .participant($0) } + [.standIn(Self.withStandIn, true)])
-        _ = try await workspace.shards(behind: version)
-        try await workspace.addToGateway(Self.banks, standsIn: false)
-        try await workspace.addToGateway([Self.withStandIn], standsIn: true)
+        let version = try await workspace.admin.change(
+            banks.map { .participant($0) } + [.standIn(Self.withStandIn, true)])
+        _ = try await workspace.admin.shards(behind: version)
+        try await workspace.admin.addToGateway(Self.banks, standsIn: false)
+        try await workspace.admin.addToGateway([Self.withStandIn], standsIn: true)
         day = try workspace.topology().calendar.day(at: Clocks.wall())
         let ports = try workspace.state().gateways.map { Int($0.port) }
         for bank in Self.banks {
@@ -95,7 +98,7 @@ actor GatewayLoad {
 
     /// Does what `suanpan window calendar open-next` does.
     func openDay() async throws -> BusinessDay {
-        try await workspace.change([.calendar(CalendarOverrides(openedThrough: day))])
+        try await workspace.admin.change([.calendar(CalendarOverrides(openedThrough: day))])
         openedDay = day
         return day
     }

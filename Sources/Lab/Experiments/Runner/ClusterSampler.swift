@@ -1,4 +1,8 @@
-import SuanpanLocalCluster
+import SuanpanAdmin
+import SuanpanClearingModel
+import SuanpanFiles
+import SuanpanSupervisor
+import SuanpanWorkspace
 import Synchronization
 
 /// Polls the status of the nodes. It needs a task of its own, because an unresponsive node takes 300 ms.
@@ -11,10 +15,10 @@ final class ClusterSampler: Sendable {
 
     private struct State {
         var last: Sample
-        var nodes = RunSpans()
-        var leaders = RunSpans()
+        var nodes = RunSpans<NodeID>()
+        var leaders = RunSpans<ShardID>()
         /// Their machines have no power.
-        var poweredOff: Set<UInt32> = []
+        var poweredOff: Set<NodeID> = []
     }
 
     private let state: Mutex<State>
@@ -47,14 +51,14 @@ final class ClusterSampler: Sendable {
                 state.nodes.see(node.id, Self.word(node, sample.status, state.poweredOff), at: sample.time)
             }
             for shard in sample.status.shards {
-                state.leaders.see(UInt32(shard.id), shard.leader.map { "\($0)" } ?? "none", at: sample.time)
+                state.leaders.see(shard.id, shard.leader.map { "\($0)" } ?? "none", at: sample.time)
             }
             state.last = sample
         }
     }
 
     /// The state of a node, as `RunRecord.Span` has it.
-    private static func word(_ node: ClusterStatus.Node, _ status: ClusterStatus, _ poweredOff: Set<UInt32>) -> String {
+    private static func word(_ node: ClusterStatus.Node, _ status: ClusterStatus, _ poweredOff: Set<NodeID>) -> String {
         switch node.state {
         case .running: status.areBack([node.id]) ? "up" : "catching up"
         case .starting: "catching up"
@@ -67,11 +71,11 @@ final class ClusterSampler: Sendable {
     /// The newest sample.
     var last: Sample { state.withLock { $0.last } }
 
-    var spans: (nodes: [RunRecord.Span], leaders: [RunRecord.Span]) {
+    var spans: (nodes: [RunRecord.Span<NodeID>], leaders: [RunRecord.Span<ShardID>]) {
         state.withLock { ($0.nodes.all, $0.leaders.all) }
     }
 
     /// A paused process models a machine without power.
-    func powerOff(_ nodes: [UInt32]) { state.withLock { $0.poweredOff.formUnion(nodes) } }
-    func powerOn(_ nodes: [UInt32]) { state.withLock { $0.poweredOff.subtract(nodes) } }
+    func powerOff(_ nodes: [NodeID]) { state.withLock { $0.poweredOff.formUnion(nodes) } }
+    func powerOn(_ nodes: [NodeID]) { state.withLock { $0.poweredOff.subtract(nodes) } }
 }

@@ -1,8 +1,11 @@
 import ServiceLifecycle
+import SuanpanAdmin
 import SuanpanAudit
 import SuanpanClearingModel
 import SuanpanClient
-import SuanpanLocalCluster
+import SuanpanCommandSupport
+import SuanpanSupervisor
+import SuanpanWorkspace
 
 /// What takes the place of the audit if the disks are on other machines: the cluster is queried for every payment that
 /// it has acknowledged as accepted.
@@ -20,9 +23,9 @@ package struct Confirmation: Codable, Hashable, Sendable {
 
     init(journal: String, in workspace: Workspace) async throws {
         guard let ids = try await onThread({ Auditor.acceptedPayments(in: journal) }) else {
-            throw LaunchError.failed("the journal \(journal) cannot be read")
+            throw Failure(.experiment, "the journal \(journal) cannot be read")
         }
-        let client = try Access.asRegulator(workspace, timeout: .seconds(30))
+        let client = try workspace.admin.asRegulator(timeout: .seconds(30))
         defer { client.close() }
         // A shard that is unavailable must not hide what the others know.
         for ids in Dictionary(grouping: ids, by: { client.topology.slots.route($0) }).values {

@@ -1,6 +1,7 @@
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
 import SuanpanWorkload
 
 /// Runs a scenario on a testbed, and records what happens. Chaos tests, the benchmark, the trials of a capacity plan
@@ -104,21 +105,21 @@ package struct Experiment: Sendable {
         let workspace = testbed.workspace
         guard !testbed.isOwn else { return }
         guard scenario.banks != .instant, scenario.windows == nil, scenario.gateways == nil else {
-            throw LaunchError.configuration(
+            throw Failure.configuration(
                 "'banks: instant', 'windows' and 'gateways' would change the cluster in \(workspace.root) for good: "
                     + "give the scenario a 'cluster' of its own")
         }
         if let step = scenario.steps.first(where: { $0.fault.kind.part == .map }) {
-            throw LaunchError.configuration(
+            throw Failure.configuration(
                 "'\(step.fault.kind.rawValue)' would change the cluster in \(workspace.root) for good: give the "
                     + "scenario a 'cluster' of its own")
         }
         if testbed.isElsewhere { return try await checkElsewhere() }
         let steps = scenario.steps.filter(\.fault.kind.isInsideNode).map { "\($0.number)" }
         guard !steps.isEmpty, try !workspace.state().allowFaults else { return }
-        throw LaunchError.configuration(
+        throw Failure.configuration(
             "the nodes in \(workspace.root) allow no network, disk or clock faults: 'suanpan cluster restart all "
-                + "--allow-faults\(workspace.flag)' changes this. Or leave out the faults that need it: add --without "
+                + "--allow-faults' changes this. Or leave out the faults that need it: add --without "
                 + steps.joined(separator: ","))
     }
 
@@ -127,12 +128,12 @@ package struct Experiment: Sendable {
         let impossible = scenario.steps.filter(\.fault.kind.needsNodesHere)
         guard impossible.isEmpty else {
             let kinds = Set(impossible.map(\.fault.kind.rawValue)).sorted().joined(separator: ", ")
-            throw LaunchError.configuration(
+            throw Failure.configuration(
                 "the nodes run on other machines, so these faults are not possible: \(kinds). Leave them out: add "
                     + "--without \(impossible.map { "\($0.number)" }.joined(separator: ","))")
         }
         guard scenario.steps.contains(where: { $0.fault.kind.isInsideNode || $0.fault.kind == .kill }) else { return }
         let closed = try await testbed.status().nodes.filter { $0.accepted != nil && $0.faults == nil }
-        if !closed.isEmpty { throw LaunchError.faultsDisabled(on: closed.map { NodeID($0.id) }) }
+        if !closed.isEmpty { throw Failure.faultsDisabled(on: closed.map(\.id)) }
     }
 }

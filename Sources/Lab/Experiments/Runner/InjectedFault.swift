@@ -1,9 +1,11 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 /// A fault that a run has injected, and what the run knows about it.
 struct InjectedFault {
@@ -12,7 +14,7 @@ struct InjectedFault {
     /// What it has broken has caught up, or had no more time for it.
     var isOver = false
     /// The last window that the fault has kept from being settled.
-    var heldWindow: UInt32 = 0
+    var heldWindow = WindowID.zero
     /// The most that the counters of its nodes have grown, by what they count.
     private var counted: [String: UInt64] = [:]
     /// Its nodes and processes just before the fault.
@@ -30,19 +32,21 @@ struct InjectedFault {
         self.active = active
         before = status.nodes.filter { active.nodes.contains($0.id) }
         processes = children.filter { child in
-            child.isRunning && (active.holds.contains(child.name) || active.nodes.contains(child.node?.rawValue ?? 0))
+            child.isRunning && (active.holds.contains(child.name) || child.node.map(active.nodes.contains) == true)
         }
         var text = active.text
         // A leader that is paused for a moment only is not replaced. So the reader must know the time.
         if ![.kill, .wipe, .restart, .gateway, .day].contains(kind) { text += " for \(step.seconds.timeText)" }
-        if kind.stopsLeaders { text += ", which led \(status.shards.count { active.nodes.contains($0.leader ?? 0) })" }
+        if kind.stopsLeaders {
+            text += ", which led \(status.shards.count { active.nodes.contains($0.leader ?? .zero) })"
+        }
         record = RunRecord.Fault(
             number: step.number, kind: kind, text: text, mechanism: active.way, nodes: active.nodes,
-            begin: clock.seconds(at: WallTime(active.since)))
+            begin: clock.seconds(at: active.since))
         // Nobody here can see their processes. The fault has begun only because their connections have ended.
         if kind == .kill, status.isElsewhere == true {
             record.mechanism = "request"
-            record.evidence.append("\(active.nodes.map { NodeID($0) }.named): connection ended")
+            record.evidence.append("\(active.nodes.named): connection ended")
         }
     }
 
@@ -84,7 +88,7 @@ struct InjectedFault {
         switch record.kind.part {
         case .clock:
             let changed = zip(before, now(status)).filter { $0.faults?.revision != $1.faults?.revision }
-            if !changed.isEmpty { record.evidence.append("\(changed.map { NodeID($0.0.id) }.named): clock changed") }
+            if !changed.isEmpty { record.evidence.append("\(changed.map(\.0.id).named): clock changed") }
         case .process where record.kind == .restart: note("process replaced", children) { $0?.isRunning != true }
         default: break
         }

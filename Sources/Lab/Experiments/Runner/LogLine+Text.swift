@@ -6,7 +6,7 @@ extension RunRecord.LogLine {
     /// lines, for example those of a crash.
     ///
     /// - Parameter start: when the load began, in milliseconds since 1970.
-    package init?(_ line: String, of node: UInt32, start: UInt64) {
+    package init?(_ line: String, of node: NodeID, start: UInt64) {
         guard let (_, stamp, text) = LogFormat.split(line) else { return nil }
         let numbers = stamp.split { "-T:.Z".contains($0) }.compactMap { Int($0) }
         guard numbers.count == 7,

@@ -1,11 +1,13 @@
 import ServiceLifecycle
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanWire
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// Those who use the cluster beside the load: banks, the settlement agent, and subscribers. Banks and agent have
 /// processes of their own, so that their CPU time stands apart, and so that they can fail.
@@ -42,7 +44,7 @@ final class Parties {
             try await start(banks)
         }
         if let seconds = scenario.windows {
-            let client = try Access.asOperator(testbed.workspace)
+            let client = try testbed.workspace.admin.asOperator()
             defer { client.close() }
             _ = try await client.windows(.schedule(seconds: UInt32(seconds)))
             scheduled = RunClock()
@@ -90,7 +92,7 @@ final class Parties {
                 }
             }
         case .unread(let count):
-            let client = try Access.asRegulator(testbed.workspace)
+            let client = try testbed.workspace.admin.asRegulator()
             clients.append(client)
             for _ in 0..<count {
                 // The first batch confirms the subscription. Nobody asks for the next one.
@@ -104,10 +106,10 @@ final class Parties {
     /// `nil` if the scenario has no windows.
     func windows() async throws -> RunRecord.Windows? {
         guard let scheduled else { return nil }
-        let client = try Access.asRegulator(testbed.workspace)
+        let client = try testbed.workspace.admin.asRegulator()
         defer { client.close() }
         let state = try await client.windows()
-        return RunRecord.Windows(seconds: scheduled.now, settled: state.settled.rawValue, open: state.open.rawValue)
+        return RunRecord.Windows(seconds: scheduled.now, settled: state.settled, open: state.open)
     }
 
     /// `nil` if the scenario has no gateways, or the run has not reached its end.

@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanClient
-import SuanpanLocalCluster
 import SuanpanText
+import SuanpanWorkspace
 
 /// The life of a step that adds, decommissions or rebalances nodes.
 extension Run {
@@ -23,7 +23,7 @@ extension Run {
         let leaving = open.map { changes[$0].record }.filter { $0.kind == .decommission }.flatMap(\.nodes)
         if !leaving.isEmpty, clock.now > metered + 1 {
             metered = clock.now
-            await meter.read(try await supervisor.children().filter { leaving.contains($0.node?.rawValue ?? 0) })
+            await meter.read(try await supervisor.children().filter { leaving.contains($0.node ?? .zero) })
         }
         for position in open { try await watchChange(position) }
         if changes.allSatisfy(\.isOver) { load.setSection(nil) }
@@ -31,8 +31,8 @@ extension Run {
 
     private func watchChange(_ position: Int) async throws {
         let (state, number) = (changes[position].state, changes[position].record.number)
-        for node in state.added ?? [] where !record.nodes.contains(where: { $0.id == node.id.rawValue }) {
-            var new = RunRecord.Node(id: node.id.rawValue, city: node.city)
+        for node in state.added ?? [] where !record.nodes.contains(where: { $0.id == node.id }) {
+            var new = RunRecord.Node(id: node.id, city: node.city)
             new.joined = changes[position].record.begin
             record.nodes.append(new)
             changes[position].record.nodes.append(new.id)
@@ -59,7 +59,7 @@ extension Run {
     private func noteEnd(of position: Int, at moment: MonotonicTime, moved: Int) {
         var step = changes[position].record
         (step.end, step.caughtUp) = (clock.seconds(at: moment), clock.seconds(at: moment))
-        let names = step.nodes.map { NodeID($0) }
+        let names = step.nodes
         if !names.isEmpty { step.evidence.append("\(names.named) \(step.kind == .addNode ? "joined" : "left")") }
         if step.kind == .recover { step.evidence.append("a new epoch began, and its difference was settled") }
         if moved > 0 { step.evidence.append("\(moved.counted("replica")) moved") }

@@ -1,8 +1,10 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanFaults
 import SuanpanGrowth
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
 
 /// The life of a fault: it begins, it ends, and it is over when what it has broken has caught up.
@@ -28,12 +30,12 @@ extension Run {
         let children = try await supervisor.children()
         // What a process has used is lost when it ends.
         let nodes = fixed.fault.fixedNodes(of: status.nodes.map(\.id))
-        await meter.read(children.filter { $0.node.map { nodes.contains($0.rawValue) } ?? true })
+        await meter.read(children.filter { $0.node.map { nodes.contains($0) } ?? true })
         let active: ActiveFault
         do {
             let acceptsLoss = testbed.isOwn && experiment.scenario.acceptsLoss
             active = try await supervisor.inject(fixed.fault, endsWithCaller: true, acceptsLoss: acceptsLoss)
-        } catch let error as LaunchError {
+        } catch let error as Failure {
             timeline.finish(step.number, at: clock.now)
             return try await miss(step, "\(error)")
         }
@@ -55,7 +57,7 @@ extension Run {
             if faults[position].record.kind == .day, let day = try await parties.gateways?.openDay() {
                 faults[position].record.evidence.append("\(day.compactText) opened")
             }
-        } catch let error as LaunchError {
+        } catch let error as Failure {
             // After the last step, the run tries again to end this fault.
             return try await giveUp(number, "fault \(number) did not end: \(error)")
         }
@@ -105,16 +107,16 @@ extension Run {
     private func isBack(_ fault: InjectedFault, _ status: ClusterStatus) async throws -> Bool {
         guard fault.record.kind.part == .participant else {
             guard status.areBack(fault.active.nodes) else { return false }
-            return fault.record.kind == .wipe ? await areRefilled(fault.active.nodes.map { NodeID($0) }) : true
+            return fault.record.kind == .wipe ? await areRefilled(fault.active.nodes) : true
         }
         let held = try await supervisor.children().filter { fault.active.holds.contains($0.name) }
-        return held.allSatisfy { $0.isRunning && $0.report != nil } && status.settledWindow ?? 0 >= fault.heldWindow
+        return held.allSatisfy { $0.isRunning && $0.report != nil } && status.settledWindow ?? .zero >= fault.heldWindow
     }
 
     /// Whether the nodes vote on their new disks. For a moment, a node on an empty disk is a member of nothing, and so
     /// lags behind nothing.
     private func areRefilled(_ nodes: [NodeID]) async -> Bool {
-        guard let census = try? await MapEditor(testbed.workspace).census() else { return false }
+        guard let census = try? await MapEditor(testbed.workspace.admin).census() else { return false }
         return nodes.allSatisfy {
             census.report(of: $0) != nil && census.map.shards(of: $0).allSatisfy(census.isSettled)
         }
@@ -125,10 +127,11 @@ extension Run {
         guard let children = try? await supervisor.children() else { return }
         faults[position].collectDuring(sampler.last.status, children)
         guard faults[position].record.kind == .centralBank, let windows = try? await parties.windows(),
-            windows.open > windows.settled + 1
+            windows.open > windows.settled.next
         else { return }
-        faults[position].heldWindow = windows.open - 1
-        faults[position].record.evidence.append("\((windows.open - 1 - windows.settled).counted("window")) not settled")
+        let held = windows.open.rawValue - 1
+        faults[position].heldWindow = WindowID(held)
+        faults[position].record.evidence.append("\((held - windows.settled.rawValue).counted("window")) not settled")
     }
 
     private func noteEnd(_ position: Int) {
@@ -163,7 +166,7 @@ extension Run {
         let stopped = status.shardsWithoutQuorum(during: lasting)
         load.excuses.update(stoppedBanks: lasting.stoppedBanks, shardsWithoutQuorum: stopped)
         for shard in status.shards.map(\.id) {
-            quorums.see(UInt32(shard), stopped.contains(ShardID(shard)) ? Self.noQuorum : "", at: clock.now)
+            quorums.see(shard, stopped.contains(shard) ? Self.noQuorum : "", at: clock.now)
         }
     }
 }

@@ -1,7 +1,9 @@
 import ServiceLifecycle
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
-import SuanpanLocalCluster
+import SuanpanSupervisor
+import SuanpanWorkspace
 
 /// The end of a run.
 extension Run {
@@ -63,7 +65,7 @@ extension Run {
         var lines: [RunRecord.LogLine] = []
         for position in logs.indices {
             lines += await logs[position].lines.next().split(separator: "\n").compactMap { line in
-                RunRecord.LogLine(String(line), of: logs[position].node.rawValue, start: clock.wall.milliseconds)
+                RunRecord.LogLine(String(line), of: logs[position].node, start: clock.wall.milliseconds)
             }
         }
         // Nobody reads more, and the report would become slow.
@@ -73,7 +75,7 @@ extension Run {
     /// Queries the outcomes of the payments that the load has left in doubt.
     private func resolve(_ payments: [TransactionID], in run: inout RunRecord) async throws {
         guard !payments.isEmpty else { return }
-        let client = try Access.asRegulator(testbed.workspace)
+        let client = try testbed.workspace.admin.asRegulator()
         defer { client.close() }
         var open = payments
         // Some payments may still wait for their banks.

@@ -3,9 +3,11 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanFiles
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// The measurement of one experiment. One task takes all its steps, in `tick`. The load and the sampler have their own.
 final class Run {
@@ -39,7 +41,7 @@ final class Run {
     /// How often a step could not begin, because a shard had no leader.
     var tries: [Int: Int] = [:]
     /// When each shard had `noQuorum`.
-    var quorums = RunSpans()
+    var quorums = RunSpans<ShardID>()
     var meter: RunMeter
     /// When the meter has last read the nodes that are leaving.
     var metered = -Double.infinity
@@ -60,7 +62,7 @@ final class Run {
         timeline = RunTimeline(scenario.steps)
         let nodes = try testbed.workspace.topology().nodes
         record = RunRecord(
-            scenario, nodes: nodes.map { .init(id: $0.id.rawValue, city: $0.city) },
+            scenario, nodes: nodes.map { .init(id: $0.id, city: $0.city) },
             shards: testbed.topology.shardCount)
         meter = RunMeter(testbed)
         sampler = ClusterSampler(try await testbed.status())
@@ -85,7 +87,7 @@ final class Run {
 
     /// From now on, the run gets what the node logs.
     func followLog(of node: NodeID) async {
-        var lines = NodeLogs([node], in: testbed.workspace, lines: 0)
+        var lines = NodeLogs([node], of: testbed.workspace.admin, lines: 0)
         _ = await lines.next()
         logs.append((node, lines))
     }
@@ -179,7 +181,7 @@ final class Run {
         updateExcuses()
         if faults.allSatisfy(\.isOver), sample.status.nodes.allSatisfy({ $0.state == .stopped }) {
             record.lastingOutage =
-                "all nodes have ended: see \(testbed.log(of: NodeID(sample.status.nodes[0].id)))"
+                "all nodes have ended: see \(testbed.log(of: sample.status.nodes[0].id))"
         }
     }
 
@@ -208,7 +210,7 @@ final class Run {
     }
 
     private func noteOutage(_ silent: [ShardID]) {
-        let stopped = sampler.last.status.nodes.filter { $0.state == .stopped }.map { NodeID($0.id) }
+        let stopped = sampler.last.status.nodes.filter { $0.state == .stopped }.map(\.id)
         var reasons: [String] = []
         if !silent.isEmpty { reasons.append("\(silent.named) accepted nothing for \(Int(Self.timeout)) s") }
         if !stopped.isEmpty { reasons.append("\(stopped.named) ended: see \(testbed.log(of: stopped[0]))") }

@@ -1,4 +1,5 @@
-import SuanpanLocalCluster
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanText
 
 /// The file in which runs are kept: `run.json` of a chaos run, the cases that `suanpan bench --json` prints, or a plan.
@@ -17,7 +18,7 @@ package struct RunFile: Codable, Sendable {
     package init(runs: [RunRecord] = [], plan: PlanRecord? = nil) { (self.runs, self.plan) = (runs, plan) }
 
     /// - Parameter path: a file, or the directory of a chaos run.
-    package init(path: String) throws(LaunchError) {
+    package init(path: String) throws(Failure) {
         let file = FileStore.names(path) == nil ? path : "\(path)/run.json"
         let makers = "a directory of 'suanpan chaos run', or a result of 'suanpan bench --json' or 'suanpan plan'"
         guard let bytes = try? FileStore.bytes(file) else {

@@ -1,9 +1,10 @@
 import ServiceLifecycle
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
 import SuanpanWorkload
+import SuanpanWorkspace
 import Synchronization
 
 /// Counts seconds from the beginning of the measurement.
@@ -91,12 +92,12 @@ struct RunLoad {
     func awaitStart() async throws -> RunClock {
         let clock = try await poll(every: .milliseconds(5), for: .seconds(Scenario.Load.endless)) { () -> RunClock? in
             if let clock = shared.state.withLock({ $0.clock }) { return clock }
-            if Task.isShuttingDownGracefully { throw LaunchError.interrupted }
+            if Task.isShuttingDownGracefully { throw Failure.interrupted }
             if isSending { return nil }
             _ = try await task.value
-            throw LaunchError.failed("the load was over before it began")
+            throw Failure(.experiment, "the load was over before it began")
         }
-        guard let clock else { throw LaunchError.failed("the warm-up of the load does not end") }
+        guard let clock else { throw Failure(.experiment, "the warm-up of the load does not end") }
         return clock
     }
 

@@ -1,5 +1,6 @@
+import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanLocalCluster
+import SuanpanSupervisor
 
 /// Measures what the processes of a testbed, this process and the whole machine use.
 struct RunMeter {

@@ -1,4 +1,5 @@
 import SuanpanAudit
+import SuanpanClearingModel
 import SuanpanFaults
 import SuanpanWorkload
 
@@ -8,12 +9,12 @@ import SuanpanWorkload
 /// All times are in seconds from the end of the warm-up.
 package struct RunRecord: Codable, Sendable {
     package struct Node: Codable, Hashable, Sendable {
-        package var id: UInt32
+        package var id: NodeID
         package var city: String
         /// When a step began to add it, and when it had left. `nil` = it was there at the beginning, or at the end.
         package var joined: Double?
         package var left: Double?
-        package init(id: UInt32, city: String) {
+        package init(id: NodeID, city: String) {
             self.id = id
             self.city = city
         }
@@ -27,7 +28,7 @@ package struct RunRecord: Codable, Sendable {
         package var text: String
         /// How it was injected: `signal`, `link gate`, `disk gate` …
         package var mechanism: String
-        package var nodes: [UInt32]
+        package var nodes: [NodeID]
         package var begin: Double
         /// When it was healed, or when its moves had ended; `nil` = never.
         package var end: Double?
@@ -39,7 +40,7 @@ package struct RunRecord: Codable, Sendable {
         package var evidence: [String] = []
 
         package init(
-            number: Int, kind: SuanpanFaults.Fault.Kind, text: String, mechanism: String, nodes: [UInt32], begin: Double
+            number: Int, kind: SuanpanFaults.Fault.Kind, text: String, mechanism: String, nodes: [NodeID], begin: Double
         ) {
             self.number = number
             self.kind = kind
@@ -87,14 +88,14 @@ package struct RunRecord: Codable, Sendable {
     }
 
     /// A time in which something was the same: the state of a node, or the leader of a shard.
-    package struct Span: Codable, Hashable, Sendable {
+    package struct Span<ID: Identifier>: Codable, Hashable, Sendable {
         /// The id of the node, or of the shard.
-        package var of: UInt32
+        package var of: ID
         /// For a node `up`, `paused`, `down` or `catching up`. For a shard the number of its leader, or `none`.
         package var value: String
         package var begin: Double
         package var end: Double
-        package init(of: UInt32, value: String, begin: Double, end: Double) {
+        package init(of: ID, value: String, begin: Double, end: Double) {
             self.of = of
             self.value = value
             self.begin = begin
@@ -104,9 +105,9 @@ package struct RunRecord: Codable, Sendable {
 
     package struct LogLine: Codable, Hashable, Sendable {
         package var time: Double
-        package var node: UInt32
+        package var node: NodeID
         package var text: String
-        package init(time: Double, node: UInt32, text: String) {
+        package init(time: Double, node: NodeID, text: String) {
             self.time = time
             self.node = node
             self.text = text
@@ -127,9 +128,9 @@ package struct RunRecord: Codable, Sendable {
     package struct Windows: Codable, Hashable, Sendable {
         /// Since the schedule began, so with the warm-up.
         package var seconds: Double
-        package var settled: UInt32
-        package var open: UInt32
-        package init(seconds: Double, settled: UInt32, open: UInt32) {
+        package var settled: WindowID
+        package var open: WindowID
+        package init(seconds: Double, settled: WindowID, open: WindowID) {
             self.seconds = seconds
             self.settled = settled
             self.open = open
@@ -161,14 +162,14 @@ package struct RunRecord: Codable, Sendable {
     /// Each tenth of a second of the measurement.
     package var tenths: [LoadInterval] = []
     package var faults: [Fault] = []
-    package var nodeSpans: [Span] = []
-    package var leaderSpans: [Span] = []
+    package var nodeSpans: [Span<NodeID>] = []
+    package var leaderSpans: [Span<ShardID>] = []
     /// Of all shards, in the order of time, without the short waits that the baseline has too.
     package var outages: [Outage] = []
     /// An outage of fewer seconds may have been left out.
     package var outageResolution = doubtfulWaits.lowerBound
     /// When faults had left a shard no quorum that was alive, connected, and reachable by clients.
-    package var withoutQuorum: [Span] = []
+    package var withoutQuorum: [Span<ShardID>] = []
     /// One for each second.
     package var memory: [Memory] = []
     /// What the nodes logged within a second of the beginning or end of a fault.

@@ -1,14 +1,16 @@
+import SuanpanClearingModel
+
 /// Joins samples into the times in which a value stayed the same.
-package struct RunSpans: Sendable {
-    private var open: [UInt32: RunRecord.Span] = [:]
-    private var closed: [RunRecord.Span] = []
+package struct RunSpans<ID: Identifier>: Sendable {
+    private var open: [ID: RunRecord.Span<ID>] = [:]
+    private var closed: [RunRecord.Span<ID>] = []
 
     package init() {}
 
     /// - Parameters:
     ///   - id: the node or the shard that was looked at.
     ///   - time: seconds from the beginning of the load. It never goes back.
-    package mutating func see(_ id: UInt32, _ value: String, at time: Double) {
+    package mutating func see(_ id: ID, _ value: String, at time: Double) {
         open[id]?.end = time
         guard open[id]?.value != value else { return }
         if let span = open[id] { closed.append(span) }
@@ -16,7 +18,7 @@ package struct RunSpans: Sendable {
     }
 
     /// Sorted by node or shard, and then by time.
-    package var all: [RunRecord.Span] {
+    package var all: [RunRecord.Span<ID>] {
         (closed + Array(open.values)).sorted { ($0.of, $0.begin) < ($1.of, $1.begin) }
     }
 }

@@ -1,9 +1,11 @@
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 import Synchronization
 
 /// A step that adds, decommissions or rebalances nodes, or that recovers from a loss. It has a task of its own, so
@@ -45,8 +47,8 @@ struct RunningChange {
             }
             text = "addition of \(cities.count.counted(rebalance ? "node" : "spare node"))"
         case .decommission:
-            work = { try await Self.carryOut(.decommission(nodes.map { NodeID($0) }), workspace, $0) }
-            text = "decommission of \(nodes.map { NodeID($0) }.named)"
+            work = { try await Self.carryOut(.decommission(nodes), workspace, $0) }
+            text = "decommission of \(nodes.named)"
         case .rebalance:
             work = { try await Self.carryOut(.rebalance(true), workspace, $0) }
             text = "rebalance"
@@ -68,18 +70,18 @@ struct RunningChange {
     }
 
     private static func recover(_ workspace: Workspace, from backup: String?, _ shared: Shared) async throws -> Int {
-        var recoverer = Recoverer(workspace)
+        var recoverer = Recoverer(workspace.admin)
         recoverer.backup = backup
         let plan = try await recoverer.run { _ in shared.state.withLock { $0.added = [] } }
-        guard plan != nil else { throw LaunchError.failed("every shard has a leader: there is nothing to recover") }
-        var settler = Settler(workspace)
+        guard plan != nil else { throw Failure(.experiment, "every shard has a leader: there is nothing to recover") }
+        var settler = Settler(workspace.admin)
         settler.confirms = { _ in true }
         _ = try await settler.run(follows: false) { _, _ in }
         return 0
     }
 
     private static func carryOut(_ change: MapChange, _ workspace: Workspace, _ shared: Shared) async throws -> Int {
-        let editor = try MapEditor(workspace)
+        let editor = try MapEditor(workspace.admin)
         let plan = try await editor.begin(change)
         shared.state.withLock { $0.added = plan.added }
         var best = 0.0

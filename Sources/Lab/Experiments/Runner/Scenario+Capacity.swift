@@ -1,8 +1,9 @@
+import SuanpanCommandSupport
 import SuanpanFaults
-import SuanpanLocalCluster
 import SuanpanReports
 import SuanpanText
 import SuanpanWorkload
+import SuanpanWorkspace
 
 extension Scenario {
     /// If the rate is a percentage, measures the capacity in a short trial, and returns the scenario with that share of
@@ -26,10 +27,10 @@ extension Scenario {
             throw error
         }
         await testbed.remove()
-        if run.interrupted { throw LaunchError.interrupted }
+        if run.interrupted { throw Failure.interrupted }
         let capacity = run.load.servedPerSecond
         guard capacity >= 1 else {
-            throw LaunchError.failed("the cluster served no payment in the trial: give the load a 'rate' in TPS")
+            throw Failure(.experiment, "the cluster served no payment in the trial: give the load a 'rate' in TPS")
         }
         var scenario = self
         (scenario.load.rate, scenario.load.percent) = ((capacity * Double(percent) / 100).roughRate, nil)

@@ -1,7 +1,8 @@
 import SuanpanClearingModel
 import SuanpanClient
-import SuanpanLocalCluster
+import SuanpanCommandSupport
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// The payments that a cluster gets before its load, and the first answers to a sample of them.
 struct StoredPayments {
@@ -25,7 +26,7 @@ struct StoredPayments {
             let (first, rest) = (numbers.prefix(Self.sampled).map(payments.payment), numbers.dropFirst(Self.sampled))
             for (payment, completion) in zip(first, try await client.submit(first, within: .seconds(Run.timeout))) {
                 guard case .decided(let decision) = completion.result, decision.outcome == .accepted else {
-                    throw LaunchError.failed("a payment to be stored was not accepted: \(completion.result)")
+                    throw Failure(.experiment, "a payment to be stored was not accepted: \(completion.result)")
                 }
                 sample.append((payment, decision))
             }
@@ -35,7 +36,7 @@ struct StoredPayments {
             }
             try Task.checkCancellation()
             guard counts[.accepted] == rest.count else {
-                throw LaunchError.failed("a payment to be stored was not accepted: \(counts.lastOther)")
+                throw Failure(.experiment, "a payment to be stored was not accepted: \(counts.lastOther)")
             }
         }
     }

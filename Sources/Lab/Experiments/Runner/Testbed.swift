@@ -1,9 +1,13 @@
 import Glibc
 import ServiceLifecycle
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanFaults
-import SuanpanLocalCluster
+import SuanpanFiles
+import SuanpanSupervisor
+import SuanpanWorkspace
 
 /// The cluster on which experiments run, one after the other: a new one with its own supervisor, or one that runs
 /// already. The processes of a new one end with this process, whatever happens to it.
@@ -40,6 +44,7 @@ package struct Testbed: Sendable {
         for scenario: Scenario, in workspace: Workspace, cpus: Double? = nil, gateways: Int = 0,
         allowFaults: Bool = false, program: String? = nil, log: @escaping Log = { _ in }
     ) async throws -> Testbed {
+        Terminal.workspace = workspace.explicitPath
         try await removeEarlier(in: workspace)
         let shape = scenario.cluster ?? Scenario.Cluster()
         let cpus = cpus ?? shape.cpus
@@ -86,32 +91,33 @@ package struct Testbed: Sendable {
             _ = await owner.result
             guard Task.isShuttingDownGracefully else { throw error }
             await purge(workspace)
-            throw LaunchError.interrupted
+            throw Failure.interrupted
         }
     }
 
     /// Takes a cluster that runs. Ends its faults, and returns when it is healthy. If its nodes run elsewhere, call
     /// this inside `Supervisor.visit`.
     package static func attach(to workspace: Workspace, log: @escaping Log = { _ in }) async throws -> Testbed {
-        try workspace.requireRunning()
+        try workspace.admin.requireRunning()
         let supervisor = SupervisorClient(workspace, progress: log)
         if let other = try await supervisor.faults().compactMap(\.keeper).first {
-            throw LaunchError.failed(
+            throw Failure(
+                .experiment,
                 "process \(other) injects faults into this cluster now: wait until it has ended. "
-                    + "'suanpan cluster faults\(workspace.flag)' shows what it does")
+                    + "'suanpan cluster faults' shows what it does")
         }
         for fault in try await supervisor.heal() { log("ended, because it was left behind: \(fault.text)") }
         try await cancelWhenGracefulShutdown { try await supervisor.awaitHealth() }
         return try Testbed(
             supervisor: supervisor, topology: Nodes(of: workspace).topology, owner: nil,
-            isElsewhere: workspace.isElsewhere())
+            isElsewhere: workspace.admin.processes == nil)
     }
 
     /// Stops and removes the testbed of an earlier run. Throws an error if the workspace has any other cluster.
     private static func removeEarlier(in workspace: Workspace) async throws {
         guard workspace.hasCluster else { return }
         guard try isMarked(workspace) else {
-            throw LaunchError.configuration(
+            throw Failure.configuration(
                 "the cluster in \(workspace.root) was not made by an experiment: give it another --dir")
         }
         try await workspace.remove()

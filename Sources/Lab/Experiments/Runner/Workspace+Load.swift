@@ -1,17 +1,18 @@
 import SuanpanAudit
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanFX
-import SuanpanLocalCluster
 import SuanpanWorkload
+import SuanpanWorkspace
 
 /// What a load and an audit need to know about a cluster.
 extension Workspace {
     /// - Parameter asBureau: whether the load has one certificate for all institutions, if it can be issued here.
     package func loadConfiguration(plan: LoadPlan, asBureau: Bool = false) async throws -> LoadConfiguration {
         let state = try state()
-        try requireRunning()
-        let client = try Access.asRegulator(self)
+        try admin.requireRunning()
+        let client = try admin.asRegulator()
         defer { client.close() }
         var population =
             state.participants > 0 ? Population.generate(count: state.participants) : try await population(client)
@@ -21,7 +22,8 @@ extension Workspace {
         population.instructing.removeAll { atGateway.contains($0.participant) }
         population.banks.removeAll { atGateway.contains($0.participant) }
         guard !population.instructing.isEmpty, !population.banks.isEmpty else {
-            throw LaunchError.failed("no participants for a load: it needs a bank and an institution without a gateway")
+            throw Failure(
+                .experiment, "no participants for a load: it needs a bank and an institution without a gateway")
         }
         let institutions = population.instructing.map(\.participant)
         var configuration = LoadConfiguration(
@@ -71,7 +73,8 @@ extension Workspace {
         }
         let banks = population.participants.filter { $0.kind == .bank }.map(\.id)
         guard !institutions.isEmpty, !banks.isEmpty else {
-            throw LaunchError.failed(
+            throw Failure(
+                .experiment,
                 "no participants for a load: it needs active banks, and an institution with a certificate and a "
                     + "permission over 'every bank'")
         }
@@ -101,7 +104,7 @@ extension Workspace {
         backup: String, journal: String?, notifications: String? = nil, scope: AuditScope = AuditScope(),
         progress: @escaping @Sendable (String, Double) -> Void = { _, _ in }
     ) async throws -> AuditReport {
-        let states = ((try? await reports()) ?? []).flatMap { node in
+        let states = ((try? await admin.reports()) ?? []).flatMap { node in
             node.shards.compactMap { shard in
                 shard.runningHash.flatMap { UInt64($0, radix: 16) }.map {
                     ReportedState(

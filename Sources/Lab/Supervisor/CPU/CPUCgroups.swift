@@ -1,5 +1,7 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanFiles
 
 /// The control groups of the kernel that limit CPU time (cgroups(7)). There are two versions of them.
 ///
@@ -42,7 +44,7 @@ package struct CPUCgroups: Hashable, Sendable {
     // MARK: - This machine
 
     /// The groups of this machine, ready for limits. If this process cannot use them, the error says why.
-    static func usable() throws(LaunchError) -> CPUCgroups {
+    static func usable() throws(Failure) -> CPUCgroups {
         guard geteuid() == 0 else {
             throw .usage("only root can limit the CPU of a node: run the command as root, or leave --cpus out")
         }
@@ -51,9 +53,9 @@ package struct CPUCgroups: Hashable, Sendable {
                 "no cgroup with the cpu controller is mounted: type 'mount -t cgroup2 none /sys/fs/cgroup' as root, "
                     + "or leave --cpus out")
         }
-        do throws(LaunchError) {
+        do throws(Failure) {
             guard access(groups.top, W_OK) == 0 else {
-                throw LaunchError.file(path: groups.top, action: "change", code: errno)
+                throw Failure.file(path: groups.top, action: "change", code: errno)
             }
             try groups.allowLimits(below: groups.top)
         } catch {
@@ -70,7 +72,7 @@ package struct CPUCgroups: Hashable, Sendable {
     func group(of node: NodeID, supervisor: Int32) -> String { "\(folder(of: supervisor))/node-\(node)" }
 
     /// Makes the group of a node.
-    func limit(_ node: NodeID, of supervisor: Int32, to quota: CPUQuota) throws(LaunchError) {
+    func limit(_ node: NodeID, of supervisor: Int32, to quota: CPUQuota) throws(Failure) {
         let group = group(of: node, supervisor: supervisor)
         try FileStore.makeDirectory(folder(of: supervisor))
         try allowLimits(below: folder(of: supervisor))
@@ -79,17 +81,17 @@ package struct CPUCgroups: Hashable, Sendable {
     }
 
     /// In version 2, a group can have a limit only if the group above allows it.
-    private func allowLimits(below group: String) throws(LaunchError) {
+    private func allowLimits(below group: String) throws(Failure) {
         if version == .two { try write("+cpu", to: "\(group)/cgroup.subtree_control") }
     }
 
     /// Moves a process with all its threads into a group. Does nothing if the process has ended.
-    func move(_ pid: Int32, to group: String) throws(LaunchError) {
+    func move(_ pid: Int32, to group: String) throws(Failure) {
         try write("\(pid)", to: "\(group)/cgroup.procs", ignoring: ESRCH)
     }
 
     /// The kernel takes a setting only if it arrives in one write.
-    private func write(_ text: String, to path: String, ignoring harmless: Int32 = 0) throws(LaunchError) {
+    private func write(_ text: String, to path: String, ignoring harmless: Int32 = 0) throws(Failure) {
         let file = open(path, O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { throw .file(path: path, action: "open", code: errno) }
         defer { close(file) }

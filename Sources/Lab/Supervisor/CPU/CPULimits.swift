@@ -1,5 +1,7 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanFiles
 import Subprocess
 
 /// The CPU limits of a supervisor's nodes. Each node has a fixed share, so the others do not profit when one is dead.
@@ -11,7 +13,7 @@ package struct CPULimits: Sendable {
     private let ends = AsyncStream.makeStream(of: Never.self)
 
     /// Throws an error if nodes on this machine cannot have such a limit. The error says why, and what to do.
-    package static func check(cpus: Double) throws(LaunchError) {
+    package static func check(cpus: Double) throws(Failure) {
         _ = try CPUQuota(cpus: cpus)
         _ = try CPUCgroups.usable()
     }
@@ -50,7 +52,7 @@ package struct CPULimits: Sendable {
         }
     }
 
-    func add(_ pid: Int32, as node: NodeID) throws(LaunchError) {
+    func add(_ pid: Int32, as node: NodeID) throws(Failure) {
         // The node may have been added since the start.
         try machine.limit(node, of: getpid(), to: quota)
         try machine.move(pid, to: machine.group(of: node, supervisor: getpid()))

@@ -1,4 +1,5 @@
 import Glibc
+import SuanpanCommandSupport
 
 /// How much CPU time a node may use in each period.
 package struct CPUQuota: Hashable, Sendable {
@@ -15,7 +16,7 @@ package struct CPUQuota: Hashable, Sendable {
     package let microseconds: Int
 
     /// - Parameter cpus: the value of `--cpus`, in cores.
-    package init(cpus: Double, cores: Int = CPUQuota.cores) throws(LaunchError) {
+    package init(cpus: Double, cores: Int = CPUQuota.cores) throws(Failure) {
         let least = Double(Self.minimum) / Double(Self.period)
         guard cpus >= least, cpus <= Double(cores) else {
             throw .usage("--cpus \(cpus): give \(least) to \(cores), the number of cores of this machine")

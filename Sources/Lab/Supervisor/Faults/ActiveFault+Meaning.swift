@@ -1,12 +1,15 @@
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanFaults
 import SuanpanWire
+import SuanpanWorkspace
 
 extension ActiveFault {
     /// Resolves a fault at this moment: which nodes it affects, and what each node has to do. Injects nothing.
     ///
     /// - Parameter children: the names of the supervisor's children.
-    package init(_ fault: Fault, in status: ClusterStatus, children: [String] = []) throws(LaunchError) {
+    package init(_ fault: Fault, in status: ClusterStatus, children: [String] = []) throws(Failure) {
         switch fault {
         case .kill(let target): self.init(.kill, .kill, "kill", of: try target.nodes(in: status))
         case .pause(let target): self.init(.pause, .pause, "pause", of: try target.nodes(in: status))
@@ -58,17 +61,17 @@ extension ActiveFault {
             var faults = NodeFaults()
             faults.disk = diskFault.disk
             self.init(
-                kind: .disk, nodes: nodes.map(\.rawValue), text: diskFault.text(of: nodes.named),
+                kind: .disk, nodes: nodes, text: diskFault.text(of: nodes.named),
                 holds: diskFault.mayEndProcess ? nodes.map { Child.node($0).name } : [],
-                parts: nodes.map { Part(node: $0.rawValue, faults: faults) })
+                parts: nodes.map { Part(node: $0, faults: faults) })
         case .clock(let target, let milliseconds):
             let nodes = try target.nodes(in: status)
             var faults = NodeFaults()
             faults.clockMilliseconds = milliseconds
             let skew = "\(duration(milliseconds.magnitude)) \(milliseconds < 0 ? "behind" : "ahead")"
             self.init(
-                kind: .clock, nodes: nodes.map(\.rawValue), text: "clock of \(nodes.named) \(skew)",
-                parts: nodes.map { Part(node: $0.rawValue, faults: faults) })
+                kind: .clock, nodes: nodes, text: "clock of \(nodes.named) \(skew)",
+                parts: nodes.map { Part(node: $0, faults: faults) })
         }
     }
 }
@@ -76,7 +79,7 @@ extension ActiveFault {
 extension ActiveFault {
     /// A fault of the processes of nodes.
     fileprivate init(_ kind: Fault.Kind, _ action: Action, _ name: String, of nodes: [NodeID]) {
-        self.init(kind: kind, nodes: nodes.map(\.rawValue), text: "\(name) of \(nodes.named)", action: action)
+        self.init(kind: kind, nodes: nodes, text: "\(name) of \(nodes.named)", action: action)
         if action != .restart { holds = nodes.map { Child.node($0).name } }
     }
 }

@@ -6,7 +6,7 @@ import SuanpanWire
 package struct ActiveFault: Codable, Hashable, Sendable {
     /// The faults that one node injects into itself.
     package struct Part: Codable, Hashable, Sendable {
-        package var node: UInt32
+        package var node: NodeID
         package var faults: NodeFaults
     }
 
@@ -17,14 +17,14 @@ package struct ActiveFault: Codable, Hashable, Sendable {
     package var number = 0
     package var kind: Fault.Kind
     /// The affected nodes.
-    package var nodes: [UInt32]
+    package var nodes: [NodeID]
     /// For people: `pause of nodes 1, 2`.
     package var text: String
-    /// Just before it was injected, and just after it had its effect, in microseconds since 1970.
-    package var since: UInt64 = 0
-    package var applied: UInt64 = 0
+    /// Just before it was injected, and just after it had its effect.
+    package var since = WallTime.zero
+    package var applied = WallTime.zero
     /// When the supervisor heals it; `nil` = not by itself.
-    package var until: UInt64?
+    package var until: WallTime?
     /// The process with which it ends; `nil` = none.
     package var keeper: Int32?
     var action: Action?
@@ -56,7 +56,7 @@ package struct ActiveFault: Codable, Hashable, Sendable {
 
 extension [ActiveFault] {
     /// What a node has to inject into itself because of all these faults. Their order does not matter.
-    package func faults(of node: UInt32) -> NodeFaults {
+    package func faults(of node: NodeID) -> NodeFaults {
         var sum = NodeFaults()
         for part in flatMap(\.parts) where part.node == node { sum.add(part.faults) }
         return sum

@@ -1,9 +1,11 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanWire
+import SuanpanWorkspace
 
 extension ClusterStatus {
     /// Whether these nodes run, and have caught up with their shards.
-    package func areBack(_ nodes: [UInt32]) -> Bool {
+    package func areBack(_ nodes: [NodeID]) -> Bool {
         let meant = self.nodes.filter { nodes.contains($0.id) }
         let shards = groups.filter { group in group.replicas.contains { nodes.contains($0) } }
         return shards.allSatisfy { $0.leader != nil }
@@ -24,7 +26,7 @@ extension ClusterStatus {
                 shard.replicas.count { other in links.allSatisfy { $0(leader, other) } } > shard.replicas.count / 2
             }
         }
-        return Set(stopped.map { ShardID($0.id) })
+        return Set(stopped.map(\.id))
     }
 
     /// Names the shards that get another leader because of this fault. `nil` = there are none.
@@ -46,11 +48,11 @@ extension [ActiveFault] {
 
     /// Nodes that cannot reach each other, because their links are partitioned or reset. Each pair is here in both
     /// orders.
-    package var partitionedLinks: Set<[UInt32]> {
-        var cut: Set<[UInt32]> = []
+    package var partitionedLinks: Set<[NodeID]> {
+        var cut: Set<[NodeID]> = []
         for part in flatMap(\.parts) {
             for link in part.faults.links where link.incoming.isLost || link.outgoing.isLost {
-                cut.formUnion([[part.node, link.peer], [link.peer, part.node]])
+                cut.formUnion([[part.node, NodeID(link.peer)], [NodeID(link.peer), part.node]])
             }
         }
         return cut
@@ -59,16 +61,16 @@ extension [ActiveFault] {
 
 extension ActiveFault {
     /// Whether two nodes reach each other during this fault. A node that is down does not even reach itself.
-    fileprivate var reaches: (UInt32, UInt32) -> Bool {
+    fileprivate var reaches: (NodeID, NodeID) -> Bool {
         let gone = Set(
-            nodes.filter { holds.contains(Child.node(NodeID($0)).name) }
+            nodes.filter { holds.contains(Child.node($0).name) }
                 + parts.filter(\.faults.disk.stalls).map(\.node))
         let cut = [self].partitionedLinks
         return { one, other in !gone.contains(one) && !gone.contains(other) && !cut.contains([one, other]) }
     }
 
     /// Whether a node keeps running, but hands its shards over to other leaders.
-    fileprivate func deposes(_ node: UInt32) -> Bool {
+    fileprivate func deposes(_ node: NodeID) -> Bool {
         if action == .restart { return nodes.contains(node) }
         return parts.contains { part in
             guard part.node == node else { return false }

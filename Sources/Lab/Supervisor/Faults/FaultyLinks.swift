@@ -1,26 +1,29 @@
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanFaults
 import SuanpanWire
+import SuanpanWorkspace
 
 /// The links that a fault affects at the moment.
 struct FaultyLinks {
-    private typealias Direction = (from: UInt32, to: UInt32)
+    private typealias Direction = (from: NodeID, to: NodeID)
 
     /// `between node 3 and all others`
     let text: String
-    let nodes: [UInt32]
+    let nodes: [NodeID]
     private let directions: [Direction]
 
-    init(_ links: Fault.Links, in status: ClusterStatus) throws(LaunchError) {
+    init(_ links: Fault.Links, in status: ClusterStatus) throws(Failure) {
         switch links {
         case .around(let target):
             let inside = try target.nodes(in: status)
-            let others = status.nodes.map { NodeID($0.id) }.filter { !inside.contains($0) }
+            let others = status.nodes.map(\.id).filter { !inside.contains($0) }
             guard !others.isEmpty else {
                 throw .usage("\(inside.named): there is no other node, and so no link to break. Name fewer nodes")
             }
             text = "between \(inside.named) and all others"
-            nodes = inside.map(\.rawValue)
+            nodes = inside
             directions = Self.between(inside, others) + Self.between(others, inside)
         case .between(let one, let other, let isOneWay):
             let from = try one.nodes(in: status)
@@ -28,7 +31,7 @@ struct FaultyLinks {
             let there = Self.between(from, to)
             guard !there.isEmpty else { throw .usage("a node has no link to itself: name two different nodes") }
             text = isOneWay ? "from \(from.named) to \(to.named)" : "between \(from.named) and \(to.named)"
-            nodes = Set(from + to).sorted().map(\.rawValue)
+            nodes = Set(from + to).sorted()
             directions = there + (isOneWay ? [] : Self.between(to, from))
         case .ring:
             let ring = status.nodes.map(\.id).sorted()
@@ -44,14 +47,14 @@ struct FaultyLinks {
         case .clients(let target):
             let inside = try target.nodes(in: status)
             text = "between \(inside.named) and all clients"
-            nodes = inside.map(\.rawValue)
+            nodes = inside
             directions = []
         }
     }
 
     private static func between(_ from: [NodeID], _ to: [NodeID]) -> [Direction] {
         from.flatMap { one in
-            to.filter { $0 != one }.map { (from: one.rawValue, to: $0.rawValue) }
+            to.filter { $0 != one }.map { (from: one, to: $0) }
         }
     }
 
@@ -60,10 +63,12 @@ struct FaultyLinks {
     /// - Parameter isDouble: whether the receiver does the same as the sender. Then a link stays partitioned while one
     ///   of the two starts again. A delay must not be double, or everything would wait twice.
     func parts(_ way: NodeFaults.Way, isDouble: Bool) -> [ActiveFault.Part] {
-        var faults: [UInt32: NodeFaults] = [:]
+        var faults: [NodeID: NodeFaults] = [:]
         for one in directions {
-            faults[one.from, default: NodeFaults()].add(NodeFaults.Link(peer: one.to, outgoing: way))
-            if isDouble { faults[one.to, default: NodeFaults()].add(NodeFaults.Link(peer: one.from, incoming: way)) }
+            faults[one.from, default: NodeFaults()].add(NodeFaults.Link(peer: one.to.rawValue, outgoing: way))
+            if isDouble {
+                faults[one.to, default: NodeFaults()].add(NodeFaults.Link(peer: one.from.rawValue, incoming: way))
+            }
         }
         return faults.sorted { $0.key < $1.key }.map { ActiveFault.Part(node: $0.key, faults: $0.value) }
     }

@@ -1,14 +1,17 @@
+import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanFaults
+import SuanpanWorkspace
 
 extension Target {
     /// The nodes that the target means now. The list is never empty.
     ///
     /// - Parameter taken: the nodes that `random` and `follower` must not choose.
-    package func nodes(in status: ClusterStatus, except taken: [NodeID] = []) throws(LaunchError) -> [NodeID] {
-        let free = status.nodes.filter { $0.state == .running && !taken.contains(NodeID($0.id)) }.map(\.id)
-        let all = status.nodes.map { NodeID($0.id) }
+    package func nodes(in status: ClusterStatus, except taken: [NodeID] = []) throws(Failure) -> [NodeID] {
+        let free = status.nodes.filter { $0.state == .running && !taken.contains($0.id) }.map(\.id)
+        let all = status.nodes.map(\.id)
         switch self {
         case .all: return all
         case .node(let id): return try Target.list([id]).nodes(in: status)
@@ -29,21 +32,23 @@ extension Target {
             guard !nodes.isEmpty else {
                 throw .usage("there is no site '\(name)': sites are \(sites.map(\.dataCentre).joined(separator: ", "))")
             }
-            return nodes.map { NodeID($0.id) }
+            return nodes.map(\.id)
         case .leader(let shard):
-            return [NodeID(try status.ledGroup(shard).leader)]
+            return [try status.ledGroup(shard).leader]
         case .follower(let shard):
             let (leader, replicas) = try status.ledGroup(shard)
-            let led = { (node: UInt32) in status.shards.count { $0.leader == node } }
+            let led = { (node: NodeID) in status.shards.count { $0.leader == node } }
             guard let follower = free.filter({ $0 != leader && replicas.contains($0) }).min(by: { led($0) < led($1) })
-            else { throw .failed("\([shard].named) has no running follower now: give a node id") }
-            return [NodeID(follower)]
+            else { throw Failure(.noSuchTarget, "\([shard].named) has no running follower now: give a node id") }
+            return [follower]
         case .random:
-            guard let node = free.randomElement() else { throw .failed("no node runs that 'random' could mean") }
-            return [NodeID(node)]
+            guard let node = free.randomElement() else {
+                throw Failure(.noSuchTarget, "no node runs that 'random' could mean")
+            }
+            return [node]
         case .busiest:
-            guard let busiest = status.busiest else { throw .failed("no node leads a shard now") }
-            return [NodeID(busiest.id)]
+            guard let busiest = status.busiest else { throw Failure(.noSuchTarget, "no node leads a shard now") }
+            return [busiest.id]
         }
     }
 }
@@ -58,11 +63,13 @@ extension Fault {
 }
 
 extension ClusterStatus {
-    fileprivate func ledGroup(_ shard: ShardID) throws(LaunchError) -> (leader: UInt32, replicas: [UInt32]) {
-        guard let group = groups.first(where: { $0.id == shard.rawValue }) else {
+    fileprivate func ledGroup(_ shard: ShardID) throws(Failure) -> (leader: NodeID, replicas: [NodeID]) {
+        guard let group = groups.first(where: { $0.id == shard }) else {
             throw .usage("there is no shard \(shard): shards are 1 to \(shards.count), or directory")
         }
-        guard let leader = group.leader else { throw .failed("\([shard].named) has no leader now: give a node id") }
+        guard let leader = group.leader else {
+            throw Failure(.noSuchTarget, "\([shard].named) has no leader now: give a node id")
+        }
         return (leader, group.replicas)
     }
 

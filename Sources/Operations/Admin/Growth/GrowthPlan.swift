@@ -1,23 +1,9 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanGrowth
 import SuanpanText
 import SuanpanWire
-
-/// A node that an operator wants. `MapEditor.plan` chooses what is `nil`.
-package struct NewNode: Codable, Hashable, Sendable {
-    package var city: String?
-    package var dataCentre: String?
-    package var id: NodeID?
-    /// Of a node that somebody else starts. `nil` = the supervisor starts it on this machine.
-    package var address: String?
-    package var port: UInt16?
-
-    package init(
-        city: String? = nil, dataCentre: String? = nil, id: NodeID? = nil, address: String? = nil, port: UInt16? = nil
-    ) {
-        (self.city, self.dataCentre, self.id, self.address, self.port) = (city, dataCentre, id, address, port)
-    }
-}
+import SuanpanWorkspace
 
 /// What an operator wants of the cluster map.
 package enum MapChange: Hashable, Sendable {
@@ -55,19 +41,19 @@ package struct GrowthPlan: Sendable {
     /// Whether the change has had its whole effect.
     ///
     /// - Throws: if somebody else has undone it.
-    func isFinished(in census: Census) throws(LaunchError) -> Bool {
+    func isFinished(in census: Census) throws(Failure) -> Bool {
         let map = census.map
         let isBalanced = !map.wantsRebalance && map.topology.placements.allSatisfy { census.isSettled($0.shard) }
         switch edit {
         case .add(let nodes, let rebalance):
             if let gone = nodes.first(where: { map.topology.node($0.id) == nil }) {
-                throw .failed("another command has decommissioned node \(gone.id)")
+                throw Failure(.mapChangeRefused, "another command has decommissioned node \(gone.id)")
             }
             return nodes.allSatisfy { census.report(of: $0.id) != nil } && (!rebalance || isBalanced)
         case .decommission(let nodes):
             let left = nodes.filter { map.topology.node($0) != nil }
             guard left.allSatisfy(map.leaving.contains) else {
-                throw .failed("another command has cancelled the decommission of \(left.named)")
+                throw Failure(.mapChangeRefused, "another command has cancelled the decommission of \(left.named)")
             }
             return left.isEmpty
         case .rebalance(true): return isBalanced

@@ -1,31 +1,35 @@
 import Glibc
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanGrowth
 import SuanpanWire
+import SuanpanWorkspace
 
 /// Adds nodes, decommissions them, and rebalances: for commands, the console and experiments.
 ///
 /// ```
 /// plan ──▶ carryOut: start and probe new nodes, edit the map ──▶ watch
 /// ```
-/// The cluster does the moves by itself, so nobody has to watch. Errors are `LaunchError`s. Unless one says that the
+/// The cluster does the moves by itself, so nobody has to watch. Errors are `Failure`s. Unless one says that the
 /// outcome is unknown, nothing was changed.
 package struct MapEditor: Sendable {
-    package let workspace: Workspace
+    private let admin: Admin
+    package var workspace: Workspace { admin.workspace }
     private let client: SuanpanClient
     private let progress: @Sendable (String) -> Void
 
     /// - Parameter progress: gets texts for people.
-    package init(_ workspace: Workspace, progress: @escaping @Sendable (String) -> Void = { _ in }) throws {
-        self.workspace = workspace
+    package init(_ admin: Admin, progress: @escaping @Sendable (String) -> Void = { _ in }) throws {
+        self.admin = admin
         self.progress = progress
-        client = try Access.asOperator(workspace)
+        client = try admin.asOperator()
     }
 
     /// What the directory's leader knows. The workspace follows its map.
     package func census() async throws -> Census {
-        let census = try await workspace.query { try await client.send(CensusRequest()) }
+        let census = try await querying { try await client.send(CensusRequest()) }
         try workspace.follow(census.map)
         return census
     }
@@ -62,6 +66,9 @@ package struct MapEditor: Sendable {
                 let repeated = plan(.add(earlier.ids.compactMap(map.topology.node), rebalance: rebalance))
                 if repeated.added.count == wanted.count, try !repeated.isFinished(in: census) { return repeated }
             }
+            guard admin.processes != nil || wanted.allSatisfy({ $0.address != nil }) else {
+                throw Self.refusal("the nodes do not run on this machine: give the new node's --address")
+            }
             edit = .add(try workspace.complete(wanted, in: map, ports: ports), rebalance: rebalance)
         case .decommission(let nodes):
             edit = .decommission(nodes)
@@ -81,7 +88,9 @@ package struct MapEditor: Sendable {
         }
     }
 
-    static func refusal(_ reason: String) -> LaunchError { .failed("\(reason). Nothing was changed") }
+    package static func refusal(_ reason: String) -> Failure {
+        Failure(.mapChangeRefused, "\(reason). Nothing was changed")
+    }
 
     private static let conflict = refusal("another operator has changed the map meanwhile: check it, and try again")
 
@@ -110,22 +119,21 @@ package struct MapEditor: Sendable {
         let lock = try await lockNewNodes()
         defer { close(lock) }
         guard try await census().map.edits == plan.before.edits else { throw Self.conflict }
-        let supervisor = SupervisorClient(workspace)
         var made: [(node: NodeID, hadCertificate: Bool)] = []
         do {
             for node in plan.started {
                 made.append((node.id, FileStore.exists(workspace.certificates.key(Certificates.name(of: node.id)))))
                 try workspace.writeFiles(of: node, beside: plan.before.topology, isForHere: true)
-                try await supervisor.start(.node(node.id))
+                try await admin.processes?.start(node: node.id)
                 progress("node \(node.id): started on \(node.address):\(node.port)")
             }
             for node in plan.added { try await requireEmpty(node, isStarting: plan.started.contains(node)) }
             try await send(plan)
         } catch {
             // The map may still get the nodes.
-            if case LaunchError.timeout = error { throw error }
+            if (error as? Failure)?.code == .timeout { throw error }
             for (node, hadCertificate) in made {
-                try? await supervisor.retire(node)
+                try? await admin.processes?.retire(node)
                 try? workspace.removeFiles(of: node, withCertificate: !hadCertificate)
             }
             throw error
@@ -135,21 +143,20 @@ package struct MapEditor: Sendable {
     private func requireEmpty(_ node: TopologyNode, isStarting: Bool) async throws {
         let probe = try NodeProbe(workspace)
         var reason = ""
-        let reply = try await poll(for: isStarting ? Supervisor.startTimeout : .seconds(2)) { () -> FoundReply? in
-            do throws(NodeProbe.Failure) {
+        let reply = try await poll(for: isStarting ? .startTimeout : .seconds(2)) { () -> FoundReply? in
+            do throws(Failure) {
                 return try await probe.inspect(node)
             } catch {
-                guard case .unreachable = error else { throw Self.refusal("\(error)") }
+                guard error.code == .nodeUnreachable else { throw Self.refusal("\(error)") }
                 reason = "\(error)"
             }
-            if isStarting, let process = try workspace.supervision()?[node.id], !process.isRunning {
-                throw process.failure("while starting", in: workspace)
-            }
+            if isStarting { try admin.processes?.requireAlive(node.id) }
             return nil
         }
         guard let reply else {
             let hasFiles = FileStore.exists(workspace.nodeFile(node.id))
-            let advice = hasFiles ? "check that it runs" : "--prepare writes the files with which it starts"
+            let advice =
+                hasFiles ? "check that it runs" : "'cluster prepare-node' writes the files with which it starts"
             throw Self.refusal("\(reason); \(advice)")
         }
         guard reply.state == .empty else {
@@ -157,7 +164,7 @@ package struct MapEditor: Sendable {
         }
     }
 
-    /// - Throws: `LaunchError.timeout` if the outcome is unknown.
+    /// - Throws: `Failure.timeout` if the outcome is unknown.
     private func send(_ plan: GrowthPlan) async throws {
         let reply: MapEditReply
         let after: Census?
@@ -168,9 +175,9 @@ package struct MapEditor: Sendable {
             throw Self.refusal(
                 "the cluster refuses: \(refusal.message.isEmpty ? refusal.code.reason : refusal.message)")
         } catch {
-            throw LaunchError.timeout(
+            throw Failure.timeout(
                 waitingFor: "the directory", client.timeout,
-                state: "the outcome is unknown; 'suanpan cluster status\(workspace.flag)' shows it")
+                state: "the outcome is unknown; 'suanpan cluster status' shows it")
         }
         switch reply.result {
         case .done: break
@@ -205,7 +212,7 @@ package struct MapEditor: Sendable {
                     report(now)
                 }
             } catch let error as ClientError where error.isTransient {
-                try workspace.requireRunning()
+                try admin.requireRunning()
                 progress("waiting for the directory: \(error)")
             }
             try await Task.sleep(for: .milliseconds(250))
@@ -213,15 +220,15 @@ package struct MapEditor: Sendable {
     }
 
     private func finish(_ plan: GrowthPlan, _ census: Census) async throws -> Census {
-        if case .decommission(let nodes) = plan.edit, try workspace.supervision() != nil {
-            for node in nodes { try await SupervisorClient(workspace).retire(node) }
+        if case .decommission(let nodes) = plan.edit, let processes = admin.processes, try processes.nodes() != nil {
+            for node in nodes { try await processes.retire(node) }
         }
         try workspace.update { if $0.unwatched?.ids == plan.added.map(\.id) { $0.unwatched = nil } }
         return census
     }
 
     /// Notes that a command stops watching. If it is repeated while the change is under way, it adds no more nodes.
-    package func stopWatching(_ plan: GrowthPlan) throws(LaunchError) {
+    package func stopWatching(_ plan: GrowthPlan) throws(Failure) {
         guard case .add(let wanted, _) = plan.change else { return }
         try workspace.update { $0.unwatched = ClusterState.Addition(wanted: wanted, ids: plan.added.map(\.id)) }
     }

@@ -1,15 +1,12 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanFiles
+import SuanpanWorkspace
 
 /// The ids, sites, addresses and files of nodes that are added to a cluster.
 extension Workspace {
-    /// The nodes that have a folder here. Dropped nodes keep theirs, and prepared ones have one already.
-    var nodesWithFolder: [NodeID] {
-        (FileStore.names(root) ?? []).compactMap { $0.wholeMatch(of: #/node-([0-9]+)/#).flatMap { UInt32($0.1) } }
-            .map { NodeID($0) }.sorted()
-    }
-
     /// Chooses what the operator has left open. Writes nothing.
     func complete(_ wanted: [NewNode], in map: ClusterMap, ports: PortReservation) throws -> [TopologyNode] {
         var topology = map.topology
@@ -85,9 +82,6 @@ extension Workspace {
     private func nodeHere(
         _ id: NodeID, _ site: Site, in topology: ClusterTopology, ports: PortReservation
     ) throws -> TopologyNode {
-        guard try supervision()?.isElsewhere == false else {
-            throw MapEditor.refusal("the nodes do not run on this machine: give the new node's --address")
-        }
         guard !hasData(id) else {
             throw MapEditor.refusal(
                 "\(dataDirectory(id)) has the data of an earlier node: remove it, or take another id")
@@ -100,7 +94,7 @@ extension Workspace {
     }
 
     /// Issues a certificate, and writes a `node.yaml` with the settings of the other nodes.
-    func writeFiles(of node: TopologyNode, beside others: ClusterTopology, isForHere: Bool) throws(LaunchError) {
+    func writeFiles(of node: TopologyNode, beside others: ClusterTopology, isForHere: Bool) throws(Failure) {
         var topology = others
         topology.nodes.append(node)
         let name = Certificates.name(of: node.id)
@@ -120,7 +114,7 @@ extension Workspace {
     }
 
     /// Undoes `writeFiles`, for a node that the cluster has refused.
-    func removeFiles(of node: NodeID, withCertificate: Bool) throws(LaunchError) {
+    func removeFiles(of node: NodeID, withCertificate: Bool) throws(Failure) {
         let name = Certificates.name(of: node)
         let pair = withCertificate ? [certificates.certificate(name), certificates.key(name)] : []
         for path in pair + [nodeDirectory(node)] { try FileStore.removeAll(path) }
@@ -129,7 +123,7 @@ extension Workspace {
 
 extension ClusterTopology {
     /// The site that the operator has named. Otherwise the city with the fewest nodes, and its emptiest data centre.
-    package func site(for new: NewNode, without leaving: [NodeID]) throws(LaunchError) -> Site {
+    package func site(for new: NewNode, without leaving: [NodeID]) throws(Failure) -> Site {
         func fits(_ name: String, _ wanted: String?) -> Bool {
             wanted.map { $0.lowercased() == name.lowercased() } ?? true
         }

@@ -1,31 +1,36 @@
 import SuanpanClearingModel
 import SuanpanWire
+import SuanpanWorkspace
 
-extension Workspace {
+extension Admin {
     /// Queries every node that runs. This is cheap enough for a wait.
     ///
     /// - Parameter topology: saves reading it again.
     package func survey(_ topology: ClusterTopology? = nil) async throws -> ClusterStatus {
-        let (known, now) = (try state(), try supervision())
-        var nodes = try Nodes(of: self, topology)
-        let replies = await nodes.statuses(known, now)
+        let known = try workspace.state()
+        let now = try processes?.nodes()
+        var nodes = try Nodes(of: workspace, topology)
+        let isStopped = processes != nil && now == nil
+        let replies = isStopped ? [:] : await nodes.statuses(known, now)
         try Task.checkCancellation()
-        return ClusterStatus.of(known, nodes.topology, now, replies: replies)
+        return ClusterStatus.of(nodes.topology, processes: isStopped ? [:] : now, replies: replies)
     }
 
     /// What the nodes that run say about themselves.
     package func reports() async throws -> [NodeStatus] {
-        var nodes = try Nodes(of: self)
-        return try await nodes.statuses(state(), supervision()).reports
+        var nodes = try Nodes(of: workspace)
+        let now = try processes?.nodes()
+        if processes != nil, now == nil { return [] }
+        return try await nodes.statuses(workspace.state(), now).reports
     }
 
     /// Like `survey`. Also requests the moves, and inspects the disks and certificates of nodes that are not in sync.
     package func status(_ topology: ClusterTopology? = nil) async throws -> ClusterStatus {
-        let known = try state()
+        let known = try workspace.state()
         func look() async throws -> ClusterStatus {
             var status = try await survey(topology)
             guard let leader = status.directory.leader else { return status }
-            status.changes = try await Nodes(of: self, topology).census(of: NodeID(leader)).flatMap { .init($0) }
+            status.changes = try await Nodes(of: workspace, topology).census(of: leader).flatMap { .init($0) }
             return status
         }
         var status = try await look()
@@ -34,14 +39,14 @@ extension Workspace {
             try await Task.sleep(for: .milliseconds(100))
             status = try await look()
         }
-        for (index, node) in status.nodes.enumerated() where node.state != .running && status.isElsewhere != true {
-            guard let entry = known.node(NodeID(node.id)) else { continue }
-            status.nodes[index].disk = diskProblem(of: entry, isStopped: node.state == .stopped)
+        for (index, node) in status.nodes.enumerated() where node.state != .running && processes != nil {
+            guard let entry = known.node(node.id) else { continue }
+            status.nodes[index].disk = workspace.diskProblem(of: entry, isStopped: node.state == .stopped)
         }
         for (index, node) in status.nodes.enumerated() where !status.isInSync(node) {
-            status.nodes[index].certificate = certificates.refusal(of: NodeID(node.id))
+            status.nodes[index].certificate = workspace.certificates.refusal(of: node.id)
         }
-        if let settled = status.settledWindow, let refusal = settlementRefusal(after: settled) {
+        if let settled = status.settledWindow, let refusal = workspace.settlementRefusal(after: settled) {
             status.blockers = (status.blockers ?? []) + [ClusterStatus.Blocked(refusal)]
         }
         return status
@@ -50,8 +55,8 @@ extension Workspace {
     /// Waits until every shard has applied a version of the directory, for 10 s at most. Nodes may be down meanwhile.
     /// Names the shards that have not, as in `shard 2`; `nil` = all have.
     package func shards(behind version: DirectoryVersion) async throws -> String? {
-        let topology = try topology()
-        var behind: [UInt16] = []
+        let topology = try workspace.topology()
+        var behind: [ShardID] = []
         try await waitUntil(for: .seconds(10)) {
             behind = try await survey(topology).groups(behind: version).map(\.id)
             return behind.isEmpty

@@ -1,6 +1,8 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 /// Whether a cluster can lose another node, and what to do if not.
 package struct ClusterHealth: Hashable, Sendable {
@@ -32,20 +34,17 @@ extension Workspace {
     package func words(_ text: String) -> [String] {
         var words: [String] = []
         var isCommand = false
-        for word in text.split(separator: " ", omittingEmptySubsequences: false) {
+        for word in text.naming(workspace: explicitPath).split(separator: " ", omittingEmptySubsequences: false) {
             if isCommand { words[words.count - 1] += " \(word)" } else { words.append(String(word)) }
             isCommand = (isCommand || word == "suanpan") && !word.hasSuffix(";")
         }
-        return words.map { word -> String in
-            guard word.hasPrefix("suanpan ") else { return word }
-            return word.hasSuffix(";") ? "\(word.dropLast())\(flag);" : word + flag
-        }
+        return words
     }
 }
 
 extension ClusterStatus {
     /// The shards in which a node should vote, and does not.
-    private func lost(_ node: Node) -> [UInt16] {
+    private func lost(_ node: Node) -> [ShardID] {
         let absent = groups.filter { $0.absent?.contains(node.id) == true }.map(\.id)
         if node.state == .running { return absent + node.notVoting.map(\.shard) }
         return absent + groups.filter { $0.replicas.contains(node.id) }.map(\.id)
@@ -58,7 +57,7 @@ extension ClusterStatus {
     private var accepted: [Node] { nodes.filter { $0.certificate == nil } }
 
     /// The shards in which some replica is absent, or not voting.
-    package var underReplicated: Set<UInt16> { Set(nodes.flatMap { lost($0) }) }
+    package var underReplicated: Set<ShardID> { Set(nodes.flatMap { lost($0) }) }
 
     package var health: ClusterHealth {
         let health = healthWithoutFaults
@@ -78,7 +77,7 @@ extension ClusterStatus {
     }
 
     /// The shards that decide no payment although they have a leader.
-    package var blockedShards: [UInt16] {
+    package var blockedShards: [ShardID] {
         (blockers ?? []).filter(\.reason.kind.stopsShard).flatMap(\.shards) + stalled.map(\.id)
     }
 
@@ -127,7 +126,7 @@ extension ClusterStatus {
         if !stalled.isEmpty, reasons.isEmpty {
             reasons.append("the leader of \(stalled.named) is stalled: check its disk, CPU and links")
         }
-        let waiting = Set(leaderless.map(\.id) + blockedShards).sorted().map { ShardID($0) }
+        let waiting = Set(leaderless.map(\.id) + blockedShards).sorted()
         if !waiting.isEmpty {
             if reasons.isEmpty { reasons = ["leader election in progress: wait"] }
             reasons.insert("\(waiting.named) cannot clear payments", at: 0)
@@ -141,7 +140,7 @@ extension ClusterStatus {
     }
 
     /// Why shards have no open business day. The first one opens when the shard has heard from the directory.
-    var dayReasons: [String] {
+    package var dayReasons: [String] {
         let isNew = { (group: Group) in group.directoryVersion == 0 }
         let causes = [
             (withoutDay.filter(isNew), "the directory has not responded"),
@@ -189,7 +188,7 @@ extension ClusterStatus {
     /// One line for all nodes with the same problem: the nodes, and the command that fixes it. Without a command, it
     /// resolves by itself.
     private func line(_ problem: String, _ command: String? = nil, where hasProblem: (Node) -> Bool) -> [String] {
-        let ids = accepted.filter(hasProblem).map { NodeID($0.id) }
+        let ids = accepted.filter(hasProblem).map(\.id)
         guard !ids.isEmpty else { return [] }
         let elsewhere =
             isElsewhere == true ? "check the network, and \(ids.count == 1 ? "its machine" : "their machines")" : nil
@@ -233,7 +232,7 @@ extension ClusterStatus {
         let same = Dictionary(grouping: outs) { $0.reason }.values
             .sorted { ($0[0].node, $0[0].shard) < ($1[0].node, $1[0].shard) }
         return same.flatMap { outs -> [String] in
-            let ids = Set(outs.map { $0.node }).sorted().map { NodeID($0) }
+            let ids = Set(outs.map { $0.node }).sorted()
             let reason = outs[0].reason
             return [
                 "\(ids.named) \(ids.count == 1 ? "is" : "are") not voting in "
@@ -245,12 +244,12 @@ extension ClusterStatus {
 
     /// Names the shards that clear payments now, and would not if these nodes were gone. `nil` = there are none.
     package func warning(without nodes: [NodeID]) -> String? {
-        let gone = Set(nodes.map(\.rawValue))
+        let gone = Set(nodes)
         return warning(until: "a node is back") { !gone.contains($0) && !gone.contains($1) }
     }
 
     /// - Parameter reaches: whether two nodes reach each other. A node that is gone does not even reach itself.
-    func warning(until end: String, _ reaches: (UInt32, UInt32) -> Bool) -> String? {
+    package func warning(until end: String, _ reaches: (NodeID, NodeID) -> Bool) -> String? {
         let lost = groups.filter { group in
             !candidates(for: group) { _, _ in true }.isEmpty && candidates(for: group, reaches).isEmpty
         }
@@ -258,7 +257,7 @@ extension ClusterStatus {
     }
 
     /// The nodes that can lead a group: those that reach a quorum of its replicas.
-    func candidates(for group: Group, _ reaches: (UInt32, UInt32) -> Bool) -> [UInt32] {
+    package func candidates(for group: Group, _ reaches: (NodeID, NodeID) -> Bool) -> [NodeID] {
         let voters = nodes.filter { node in
             guard group.replicas.contains(node.id) else { return false }
             return !lost(node).contains(group.id)

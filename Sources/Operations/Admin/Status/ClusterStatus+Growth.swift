@@ -2,6 +2,7 @@ import SuanpanClearingModel
 import SuanpanGrowth
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 
 extension ClusterStatus {
     /// Whether a handover or a move may be all that is wrong.
@@ -13,10 +14,10 @@ extension ClusterStatus {
     /// The replicas that move, and the nodes that go, as the directory's leader knows them.
     package struct Changes: Codable, Hashable, Sendable {
         package struct Move: Codable, Hashable, Sendable {
-            package var shard: UInt16
+            package var shard: ShardID
             /// `nil` = the shard has a replica too few.
-            @OrNull package var from: UInt32?
-            package var to: UInt32
+            @OrNull package var from: NodeID?
+            package var to: NodeID
             /// How much is copied, from 0 to 1.
             package var share: Double
         }
@@ -24,9 +25,9 @@ extension ClusterStatus {
         /// Those that are under way.
         package var moves: [Move]
         /// The nodes that are being decommissioned.
-        package var leaving: [UInt32]
+        package var leaving: [NodeID]
         /// The nodes that nobody has heard for `deadAfter`.
-        package var dead: [UInt32]
+        package var dead: [NodeID]
         package var isRebalancing: Bool
         /// Also of the moves that have not begun.
         package var progress: GrowthProgress
@@ -36,10 +37,10 @@ extension ClusterStatus {
             let map = census.map
             moves = census.moves.map {
                 Move(
-                    shard: $0.move.shard.rawValue, from: $0.move.from?.rawValue, to: $0.move.to.rawValue,
+                    shard: $0.move.shard, from: $0.move.from, to: $0.move.to,
                     share: $0.share.rounded(places: 2))
             }
-            (leaving, dead) = (map.leaving.map(\.rawValue), census.dead.map(\.rawValue))
+            (leaving, dead) = (map.leaving, census.dead)
             isRebalancing = map.wantsRebalance
             if moves.isEmpty, leaving.isEmpty, dead.isEmpty, !isRebalancing { return nil }
             progress = GrowthProgress(census)
@@ -48,14 +49,14 @@ extension ClusterStatus {
         /// For the table of `cluster status`.
         var rows: [[String]] {
             var rows = [("leaving", leaving), ("dead", dead)].filter { !$0.1.isEmpty }
-                .map { [$0.0, $0.1.map { NodeID($0) }.named] }
+                .map { [$0.0, $0.1.named] }
             if isRebalancing || progress.movesLeft > 0 {
                 rows.append([isRebalancing ? "rebalance" : "moves", progress.work])
             }
             for move in moves {
                 let from = move.from.map { " from node \($0)" } ?? ""
                 let share = Int(move.share * 100)
-                rows.append(["moving", "\([ShardID(move.shard)].named)\(from) to node \(move.to): \(share)%"])
+                rows.append(["moving", "\([move.shard].named)\(from) to node \(move.to): \(share)%"])
             }
             for blocker in progress.blockers {
                 let lines = blocker.wrapped(columns: 60).split(separator: "\n")

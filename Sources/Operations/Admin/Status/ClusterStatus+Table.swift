@@ -1,4 +1,6 @@
+import SuanpanCommandSupport
 import SuanpanText
+import SuanpanWorkspace
 
 extension ClusterStatus {
     /// The health, the nodes, the shards, their moves, the banks and the gateways. They fit 80 columns.
@@ -8,15 +10,15 @@ extension ClusterStatus {
     package func table(in workspace: Workspace, everyShard: Bool = false) -> String {
         let nodeRows = nodes.map { node -> [String] in
             let process = [String(node.admin.split(separator: ":").last ?? ""), node.pid.map(String.init) ?? "-"]
-            return [String(node.id), node.city.shortened(to: 12), node.dataCentre.shortened(to: 12)]
+            return [node.id.description, node.city.shortened(to: 12), node.dataCentre.shortened(to: 12)]
                 + (isElsewhere == true ? [node.address.shortened(to: 21)] : process)
                 + [node.state.rawValue, ShardList(groups.filter { $0.leader == node.id }.map(\.id)).short]
         }
         let place = isElsewhere == true ? ["address"] : ["admin", "pid"]
         var states = (everyShard ? [] : shardStates) + (changes?.rows ?? [])
-        if let banks { states.append(["banks", banks.text(in: workspace)]) }
+        if let banks { states.append(["banks", banks.text]) }
         for gateway in gateways ?? [] {
-            let stopped = "stopped: suanpan cluster restart gateways\(workspace.flag)"
+            let stopped = "stopped: suanpan cluster restart gateways"
             states.append(["gateway \(gateway.number)", gateway.pid == nil ? stopped : gateway.address ?? "starting"])
         }
         if let cpuLimit {
@@ -25,15 +27,15 @@ extension ClusterStatus {
         }
         return health.text(in: workspace) + "\n"
             + Table(["node", "city", "data centre"] + place + ["state", "leads"], rows: nodeRows).text + "\n"
-            + (everyShard ? shardRows.text : "") + Table(rows: states).text
+            + (everyShard ? shardRows.text : "") + Table(rows: states).text.naming(workspace: workspace.explicitPath)
     }
 
     private var shardRows: Table {
         let rows = groups.map { group -> [String] in
             [
-                ShardList([group.id]).short, group.leader.map(String.init) ?? "none",
+                ShardList([group.id]).short, group.leader?.description ?? "none",
                 String(group.term), String(group.commit), String(group.applied),
-                group.replicas.map(String.init).joined(separator: " "), String(group.directoryVersion),
+                group.replicas.map(\.description).joined(separator: " "), String(group.directoryVersion),
             ]
         }
         return Table(["shard", "leader", "term", "commit", "applied", "replicas", "directory"], rows: rows, right: [1])
@@ -56,8 +58,8 @@ extension ClusterStatus {
 }
 
 extension ClusterStatus.Banks {
-    fileprivate func text(in workspace: Workspace) -> String {
-        if pid == nil { return "stopped: suanpan cluster restart banks\(workspace.flag)" }
+    fileprivate var text: String {
+        if pid == nil { return "stopped: suanpan cluster restart banks" }
         guard let authorising else { return "starting" }
         return authorising == 0 ? "waiting for participants" : "authorising for \(authorising) participants"
     }

@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanWire
+import SuanpanWorkspace
 
 /// The state of the whole cluster at one moment, from the reports of its nodes. Scripts may rely on its JSON.
 package struct ClusterStatus: Codable, Hashable, Sendable {
@@ -15,7 +16,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     }
 
     package struct Node: Codable, Hashable, Sendable {
-        package var id: UInt32
+        package var id: NodeID
         @OrNull package var pid: Int32?
         package var state: NodeState
         package var city: String
@@ -42,31 +43,31 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var certificate: NodeStatus.NotVoting?
         /// The shards in which its replica is not whole: it lacks runs, has found them damaged, or lacks old entries
         /// that another replica has. `nil` = none.
-        package var lacksRuns: [UInt16]?
+        package var lacksRuns: [ShardID]?
         /// The shards in which its replica has not applied what the leader has committed. `nil` = none.
-        package var catchingUp: [UInt16]?
+        package var catchingUp: [ShardID]?
         /// Why it has sent no status, if its state does not say it.
         package var why: String?
     }
 
     package struct NotVoting: Codable, Hashable, Sendable {
-        package var shard: UInt16
+        package var shard: ShardID
         package var reason: NodeStatus.NotVoting
     }
 
     package struct Group: Codable, Hashable, Sendable {
-        package var id: UInt16
+        package var id: ShardID
         /// `nil` if no node that responds leads the group.
-        @OrNull package var leader: UInt32?
+        @OrNull package var leader: NodeID?
         package var term: UInt64
         package var commit: UInt64
         /// The leader's applied index. Without a leader, the highest applied index that a replica reports.
         package var applied: UInt64
         /// The nodes with a replica, according to the leader. Without a leader, according to the voter that has
         /// committed most, or else to the topology. While a replica moves, the old one counts until the new one votes.
-        package var replicas: [UInt32]
+        package var replicas: [NodeID]
         /// The nodes that are still to get a replica, if the group has too few, as after a recovery; otherwise `nil`.
-        package var absent: [UInt32]?
+        package var absent: [NodeID]?
         /// The version of the directory that the leader of this group has applied.
         package var directoryVersion: UInt64
         /// The first and the last open business day, as the leader knows them. `nil` = no day is open, or the group is
@@ -81,10 +82,10 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     /// One kind of blocker, with the message of the first shard that has it.
     package struct Blocked: Codable, Hashable, Sendable {
         /// Empty if it concerns no single shard.
-        package var shards: [UInt16]
+        package var shards: [ShardID]
         package var reason: Blocker
 
-        package init(shards: [UInt16] = [], _ reason: Blocker) {
+        package init(shards: [ShardID] = [], _ reason: Blocker) {
             self.shards = shards
             self.reason = reason
         }
@@ -97,6 +98,11 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         /// How many participants it authorises payments for: 0 if it has ended, and `nil` if it has just started.
         @OrNull package var authorising: Int?
 
+        package init(pid: Int32?, authorising: Int?) {
+            self.pid = pid
+            self.authorising = authorising
+        }
+
         package var isReady: Bool { pid != nil && authorising != nil }
     }
 
@@ -108,6 +114,13 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         /// `nil` unless it listens.
         @OrNull package var address: String?
         package var admin: String
+
+        package init(number: Int, pid: Int32?, address: String?, admin: String) {
+            self.number = number
+            self.pid = pid
+            self.address = address
+            self.admin = admin
+        }
     }
 
     /// The CPU limit of each node (`cluster up --cpus`).
@@ -116,10 +129,15 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var cpus: Double
         /// How long nodes were throttled, summed over all nodes and cores.
         package var throttledSeconds: Double
+
+        package init(cpus: Double, throttledSeconds: Double) {
+            self.cpus = cpus
+            self.throttledSeconds = throttledSeconds
+        }
     }
 
-    /// A new process may take this many nanoseconds until it responds.
-    private static let timeout: UInt64 = 10_000_000_000
+    /// A new process may take this long until it responds.
+    private static let timeout = MonotonicTime.Span.seconds(10)
 
     package var nodes: [Node]
     package var shards: [Group]
@@ -141,23 +159,22 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     /// What else keeps money from moving. `nil` = nothing.
     package var blockers: [Blocked]?
     /// The last settled window; `nil` = no node responds.
-    package var settledWindow: UInt32?
+    package var settledWindow: WindowID?
     /// True if the nodes run on other machines; otherwise `nil`.
     package var isElsewhere: Bool?
     /// `nil` = no replica moves, and no node leaves or is dead. Or the directory has no leader.
     package var changes: Changes?
 
     /// - Parameters:
-    ///   - supervision: `nil` = no process runs.
+    ///   - processes: `nil` if the nodes run on other machines.
     ///   - replies: of the nodes that were queried.
     package static func of(
-        _ state: ClusterState, _ topology: ClusterTopology, _ supervision: Supervision?,
-        replies: Nodes.Replies<NodeStatus>
+        _ topology: ClusterTopology, processes: [NodeID: NodeProcess]?, replies: Nodes.Replies<NodeStatus>
     ) -> ClusterStatus {
-        let (reports, isElsewhere) = (replies.reports, supervision?.isElsewhere ?? state.isElsewhere(topology))
+        let reports = replies.reports
         let groups = topology.placements.map { group($0, reports: reports) }
         var nodes = topology.nodes.map { node -> Node in
-            let process = supervision?[node.id].flatMap { $0.isRunning ? $0 : nil }
+            let process = processes?[node.id].flatMap { $0.pid != nil ? $0 : nil }
             let report = try? replies[node.id]?.get()
             let error: NodeError? = if case .failure(let error) = replies[node.id] { error } else { nil }
             let nodeState: NodeState =
@@ -165,17 +182,17 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                     .paused
                 } else if let report, report.ready {
                     .running
-                } else if supervision?.restarting == node.id || report != nil || error?.state == .starting {
+                } else if processes?[node.id]?.isRestarting == true || report != nil || error?.state == .starting {
                     .starting
                 } else if let process {
-                    Clocks.monotonic().rawValue - process.started < timeout ? .starting : .unresponsive
+                    Clocks.monotonic() - process.started < timeout ? .starting : .unresponsive
                 } else {
-                    isElsewhere ? error?.state ?? .stopped : .stopped
+                    processes == nil ? error?.state ?? .stopped : .stopped
                 }
             // A shard does not rely on a replica that is arriving, or that it has removed.
             let own = (report?.shards ?? []).filter { shard in
-                let group = groups.first { $0.id == shard.id }
-                return group?.leader == nil || group?.replicas.contains(node.id.rawValue) == true
+                let group = groups.first { $0.id == ShardID(shard.id) }
+                return group?.leader == nil || group?.replicas.contains(node.id) == true
                     || group?.absent != nil
             }
             let lacking = own.filter { shard in
@@ -184,12 +201,14 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 }
                 let others = reports.filter { $0.shards.contains { $0.id == shard.id && $0.role != "learner" } }
                 return shard.missingRunRecords != nil || others.contains { missing($0) < missing(report) }
-            }.map(\.id)
-            let catchingUp = own.filter { $0.isCatchingUp == true }.map(\.id)
+            }.map { ShardID($0.id) }
+            let catchingUp = own.filter { $0.isCatchingUp == true }.map { ShardID($0.id) }
             return Node(
-                id: node.id.rawValue, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
+                id: node.id, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
                 address: "\(node.address):\(node.port)", admin: "http://127.0.0.1:\(node.adminPort)",
-                notVoting: own.compactMap { shard in shard.notVoting.map { NotVoting(shard: shard.id, reason: $0) } },
+                notVoting: own.compactMap { shard in
+                    shard.notVoting.map { NotVoting(shard: ShardID(shard.id), reason: $0) }
+                },
                 accepted: report?.accepted, lag: nil, freeBytes: report?.freeBytes, disk: nil, faults: report?.faults,
                 speed: report?.speed, lacksRuns: lacking.isEmpty ? nil : lacking,
                 catchingUp: catchingUp.isEmpty ? nil : catchingUp,
@@ -198,39 +217,19 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         let lags = lags(groups, reports: reports)
         for index in nodes.indices { nodes[index].lag = lags[nodes[index].id] }
         var status = ClusterStatus(nodes: nodes, shards: Array(groups.dropFirst()), directory: groups[0])
-        if isElsewhere { status.isElsewhere = true }
-        if state.hasBanks, !isElsewhere, nodes.contains(where: { $0.state != .stopped }) {
-            let process = supervision?[Child.banks().name].flatMap { $0.isRunning ? $0 : nil }
-            status.banks = Banks(pid: process?.pid, authorising: process == nil ? 0 : process?.report?.participants)
-        }
-        let gateways = zip(1..., state.gateways).compactMap { number, ports -> Gateway? in
-            guard let last = supervision?[Child.gateway(number).name] else { return nil }
-            let process = last.isRunning ? last : nil
-            return Gateway(
-                number: number, pid: process?.pid, address: process?.report?.address,
-                admin: "http://127.0.0.1:\(ports.admin)")
-        }
-        if !gateways.isEmpty, nodes.contains(where: { $0.state != .stopped }) { status.gateways = gateways }
-        let cards = [Child.cardLink, .issuer].compactMap { supervision?[$0.name] }
-        if !cards.isEmpty, nodes.contains(where: { $0.state != .stopped }) {
-            status.isCardLinkReady = cards.allSatisfy { $0.isRunning && $0.report != nil }
-        }
-        if let faults = supervision?.faults, !faults.isEmpty { status.faults = faults.map(\.text) }
-        if let supervision, let cpus = supervision.cpus {
-            let seconds = CPULimits.throttledSeconds(of: state.nodes.map(\.nodeID), supervisor: supervision.pid)
-            status.cpuLimit = CPULimit(cpus: cpus, throttledSeconds: seconds)
-        }
+        if processes == nil { status.isElsewhere = true }
         let stopped = reports.stoppedCredits
         if !stopped.isEmpty { status.stoppedCredits = stopped.map(\.text) }
         let blockers = blockers(groups, reports: reports)
         if !blockers.isEmpty { status.blockers = blockers }
-        status.settledWindow = reports.flatMap(\.shards).compactMap { $0.windows?.settled }.max()
+        status.settledWindow = reports.flatMap(\.shards).compactMap { $0.windows?.settled }.max().map(
+            WindowID.init(rawValue:))
         return status
     }
 
     private static func blockers(_ groups: [Group], reports: [NodeStatus]) -> [Blocked] {
-        let reported = groups.flatMap { group -> [(shard: UInt16, blocker: Blocker)] in
-            let view = reports.first { $0.node == group.leader }?.shards.first { $0.id == group.id }
+        let reported = groups.flatMap { group -> [(shard: ShardID, blocker: Blocker)] in
+            let view = reports.first { NodeID($0.node) == group.leader }?.shards.first { ShardID($0.id) == group.id }
             return (view?.blockers ?? []).map { (group.id, $0) }
         }
         var found = Blocker.Kind.allCases.flatMap { kind -> [Blocked] in
@@ -251,22 +250,24 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     }
 
     private static func group(_ placement: Placement, reports: [NodeStatus]) -> Group {
-        var views: [(node: UInt32, shard: NodeStatus.Shard)] = []
+        var views: [(node: NodeID, shard: NodeStatus.Shard)] = []
         for report in reports {
-            for shard in report.shards where shard.id == placement.shard.rawValue { views.append((report.node, shard)) }
+            for shard in report.shards where ShardID(shard.id) == placement.shard {
+                views.append((NodeID(report.node), shard))
+            }
         }
         // A leader that was paused still believes that it leads. So only a leader in the highest term counts.
         let leader = views.filter { $0.shard.isLeader }.max { $0.shard.term < $1.shard.term }
         let term = views.map(\.shard.term).max() ?? 0
         // The map may already want other nodes than those that the quorum needs.
         let best = views.map(\.shard).filter { $0.role != "learner" }.max { $0.commit < $1.commit }?.replicas ?? []
-        let isAsWanted = best.isEmpty || Set(best.map(\.node)) == Set(placement.nodes.map(\.rawValue))
+        let isAsWanted = best.isEmpty || Set(best.map { NodeID($0.node) }) == Set(placement.nodes)
         let members = leader?.shard.replicas ?? (isAsWanted ? nil : best)
         let voters = members?.filter { $0.part == "voter" } ?? []
-        let wanted = placement.nodes.map(\.rawValue)
-        let replicas = (voters.count >= wanted.count ? voters : members)?.map(\.node) ?? wanted
+        let wanted = placement.nodes
+        let replicas = (voters.count >= wanted.count ? voters : members)?.map { NodeID($0.node) } ?? wanted
         return Group(
-            id: placement.shard.rawValue, leader: leader.flatMap { $0.shard.term == term ? $0.node : nil }, term: term,
+            id: placement.shard, leader: leader.flatMap { $0.shard.term == term ? $0.node : nil }, term: term,
             commit: leader?.shard.commit ?? views.map(\.shard.commit).max() ?? 0,
             applied: leader?.shard.applied ?? views.map(\.shard.applied).max() ?? 0,
             replicas: replicas, absent: replicas.count < wanted.count ? wanted.filter { !replicas.contains($0) } : nil,
@@ -277,22 +278,22 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     /// For each node, the lag of its slowest replica in entries. Only leaders know it. A new leader does not know it
     /// before the replica has responded. And what a leader knows of a node that knows no leader is about the
     /// node's previous process.
-    private static func lags(_ groups: [Group], reports: [NodeStatus]) -> [UInt32: UInt64] {
-        var leaders: [UInt16: UInt32] = [:]
-        var members: [UInt16: [UInt32]] = [:]
+    private static func lags(_ groups: [Group], reports: [NodeStatus]) -> [NodeID: UInt64] {
+        var leaders: [ShardID: NodeID] = [:]
+        var members: [ShardID: [NodeID]] = [:]
         for group in groups { (leaders[group.id], members[group.id]) = (group.leader, group.replicas) }
-        var lags: [UInt32: UInt64] = [:]
-        var unknown: Set<UInt32> = []
+        var lags: [NodeID: UInt64] = [:]
+        var unknown: Set<NodeID> = []
         for report in reports {
-            let own = report.shards.filter { members[$0.id]?.contains(report.node) == true }
-            if own.contains(where: { $0.leader == nil && leaders[$0.id] != nil }) {
-                unknown.insert(report.node)
+            let own = report.shards.filter { members[ShardID($0.id)]?.contains(NodeID(report.node)) == true }
+            if own.contains(where: { $0.leader == nil && leaders[ShardID($0.id)] != nil }) {
+                unknown.insert(NodeID(report.node))
             }
-            for shard in report.shards where leaders[shard.id] == report.node {
+            for shard in report.shards where leaders[ShardID(shard.id)] == NodeID(report.node) {
                 let last = shard.replicas.map(\.match).max() ?? 0
-                for replica in shard.replicas where members[shard.id]?.contains(replica.node) == true {
-                    if replica.match == 0 { unknown.insert(replica.node) }
-                    lags[replica.node] = max(lags[replica.node] ?? 0, last - replica.match)
+                for replica in shard.replicas where members[ShardID(shard.id)]?.contains(NodeID(replica.node)) == true {
+                    if replica.match == 0 { unknown.insert(NodeID(replica.node)) }
+                    lags[NodeID(replica.node)] = max(lags[NodeID(replica.node)] ?? 0, last - replica.match)
                 }
             }
         }
@@ -305,7 +306,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     /// The shards with a leader in which the replica of a running node is not in sync. A replica is in sync if it keeps
     /// up with applying what the leader commits, if its node's disk lags by no more entries than a leader sends at a
     /// time, and if it fetches no runs.
-    package func shards(behindOn node: Node) -> [UInt16] {
+    package func shards(behindOn node: Node) -> [ShardID] {
         guard node.state == .running else { return [] }
         let own = groups.filter { $0.leader != nil && $0.replicas.contains(node.id) }.map(\.id)
         guard let lag = node.lag, lag <= Limits.maximumInflightEntries else { return own }
@@ -314,18 +315,18 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
 
     /// The shards of which a node lacks runs, while another running node is whole. If none is, waiting may not help,
     /// and the leader reports a blocker.
-    func fetchingRuns(_ node: Node) -> [UInt16] {
+    func fetchingRuns(_ node: Node) -> [ShardID] {
         shards.filter { node.lacksRuns?.contains($0.id) == true && !wholeReplicas(of: $0).isEmpty }.map(\.id)
     }
 
     /// The shards of which other nodes lack runs that only these nodes can send.
-    package func shards(wholeOnlyOn ids: [UInt32]) -> [ShardID] {
+    package func shards(wholeOnlyOn ids: [NodeID]) -> [ShardID] {
         let fetching = Set(nodes.filter { !ids.contains($0.id) }.flatMap(fetchingRuns))
         return shards.filter { fetching.contains($0.id) && wholeReplicas(of: $0).allSatisfy(ids.contains) }
-            .map { ShardID($0.id) }
+            .map(\.id)
     }
 
-    private func wholeReplicas(of shard: Group) -> [UInt32] {
+    private func wholeReplicas(of shard: Group) -> [NodeID] {
         nodes.filter { $0.state == .running && $0.lacksRuns?.contains(shard.id) != true }.map(\.id)
             .filter(shard.replicas.contains)
     }
@@ -354,4 +355,8 @@ extension NodeError {
         case .refused, .certificate, .timeout: .unresponsive
         }
     }
+}
+
+extension [ClusterStatus.Group] {
+    package var named: String { ShardList(map(\.id)).named }
 }

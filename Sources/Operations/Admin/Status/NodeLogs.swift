@@ -1,5 +1,7 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanClient
+import SuanpanFiles
 import SuanpanText
 import SuanpanWire
 
@@ -16,10 +18,13 @@ package struct NodeLogs {
     package private(set) var silent: [(node: NodeID, error: NodeError)] = []
 
     /// - Parameter lines: how many of the last lines of each log the first text has.
-    package init(_ nodes: [NodeID], gateways: [Int] = [], in workspace: Workspace, lines: Int) {
-        elsewhere = (try? workspace.isElsewhere()) == true ? try? Nodes(of: workspace) : nil
+    package init(_ nodes: [NodeID], gateways: [Int] = [], of admin: Admin, lines: Int) {
+        let workspace = admin.workspace
+        elsewhere = admin.processes == nil ? try? Nodes(of: workspace) : nil
         logs = nodes.map { LogFile(label: "\($0)", node: $0, path: workspace.logFile($0), lastLines: lines) }
-        logs += gateways.map { LogFile(label: "g\($0)", path: Child.gateway($0).log(in: workspace), lastLines: lines) }
+        logs += gateways.map {
+            LogFile(label: "g\($0)", path: workspace.logFile(of: "gateway-\($0)"), lastLines: lines)
+        }
         width = logs.count > 1 ? logs.map(\.label.count).max() ?? 0 : 0
     }
 
@@ -91,7 +96,7 @@ private struct LogFile {
     }
 
     /// The lines that are complete now.
-    mutating func next() -> [Line] {
+    package mutating func next() -> [Line] {
         let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return [] }
         defer { close(file) }

@@ -1,7 +1,10 @@
 import SuanpanClearingModel
+import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanHTTP
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkspace
 import Synchronization
 
 /// The nodes of a cluster, as its operator reaches them from any machine: over TLS, at the addresses of the map.
@@ -19,7 +22,7 @@ package struct Nodes: Sendable {
     private var map: ClusterMap?
 
     /// - Parameter topology: that of the workspace, which saves reading it again.
-    package init(of workspace: Workspace, _ topology: ClusterTopology? = nil) throws(LaunchError) {
+    package init(of workspace: Workspace, _ topology: ClusterTopology? = nil) throws(Failure) {
         self.workspace = workspace
         if let topology { self.topology = topology } else { self.topology = try workspace.topology() }
         map = Self.maps.withLock { $0[workspace] }
@@ -31,8 +34,10 @@ package struct Nodes: Sendable {
     package func send(
         _ subject: NodeRequest.Subject, _ argument: String = "", to node: NodeID, within time: Duration = .seconds(1)
     ) async throws(NodeError) -> String {
-        try await key(of: node).send(NodeRequest(subject, argument, to: node), within: time, retries: subject != .crash)
-            .text
+        try await endpoint(of: node).send(
+            NodeRequest(subject, argument, to: node), within: time, retries: subject != .crash
+        )
+        .text
     }
 
     /// The page `/metrics` of the nodes that respond.
@@ -42,7 +47,7 @@ package struct Nodes: Sendable {
     }
 
     /// Does the same with all these nodes at once.
-    static func each<Value: Sendable>(
+    package static func each<Value: Sendable>(
         _ nodes: [NodeID], _ work: @escaping @Sendable (NodeID) async throws(NodeError) -> Value
     ) async -> Replies<Value> {
         await withTaskGroup(of: (NodeID, Result<Value, NodeError>).self) { group in
@@ -59,27 +64,26 @@ package struct Nodes: Sendable {
 
     /// What a node knows about the moves; `nil` = it does not reply.
     func census(of node: NodeID) async -> Census? {
-        try? await key(of: node).send(CensusRequest(), within: Self.statusTimeout)
+        try? await endpoint(of: node).send(CensusRequest(), within: Self.statusTimeout, retries: true)
     }
 
-    private func key(of id: NodeID) throws(NodeError) -> NodeConnection.Key {
+    private func endpoint(of id: NodeID) throws(NodeError) -> NodeEndpoint {
         guard let node = topology.node(id) else { throw .unreachable("the map has no node \(id)") }
-        return .init(
-            certificates: workspace.certificates, cluster: topology.cluster, host: node.address, port: node.port,
-            node: id)
+        return workspace.certificates.endpoint(node.address, node.port, node: id, of: topology.cluster)
     }
 
     // MARK: - Status
 
     /// Queries the nodes that may run. If one has a newer map, takes it, and queries its new nodes too.
-    mutating func statuses(_ state: ClusterState, _ supervision: Supervision?) async -> Replies<NodeStatus> {
-        guard supervision != nil || state.isElsewhere(topology) else { return [:] }
-        var replies = await statuses(of: ids, supervision)
+    mutating func statuses(_ state: ClusterState, _ processes: [NodeID: NodeProcess]?) async -> Replies<NodeStatus> {
+        var replies = await statuses(of: ids, processes)
         let numbers = replies.compactMapValues { try? $0.get().mapNumber }
         var newer: ClusterMap?
         if let newest = numbers.max(by: { $0.value < $1.value }) {
             guard newest.value > map?.number ?? 0 else { return replies }
-            newer = try? await key(of: newest.key).send(ClusterRequest(), within: Self.statusTimeout).map
+            newer = try? await endpoint(of: newest.key).send(
+                ClusterRequest(), within: Self.statusTimeout, retries: true
+            ).map
         } else {
             // All nodes that were known may have left, or have other addresses.
             Self.maps.withLock { $0[workspace] = nil }
@@ -94,13 +98,13 @@ package struct Nodes: Sendable {
         let new = newer.topology.nodes.filter { !topology.nodes.contains($0) }.map(\.id)
         (map, topology) = (newer, newer.topology)
         try? workspace.follow(newer)
-        replies.merge(await statuses(of: new, supervision)) { $1 }
+        replies.merge(await statuses(of: new, processes)) { $1 }
         return replies.filter { topology.node($0.key) != nil }
     }
 
-    private func statuses(of nodes: [NodeID], _ supervision: Supervision?) async -> Replies<NodeStatus> {
-        await Self.each(nodes.filter { supervision?[$0]?.isAwake ?? true }) { node throws(NodeError) in
-            try await status(of: node, isHere: supervision?[node] != nil)
+    private func statuses(of nodes: [NodeID], _ processes: [NodeID: NodeProcess]?) async -> Replies<NodeStatus> {
+        await Self.each(nodes.filter { processes?[$0]?.isAwake ?? true }) { node throws(NodeError) in
+            try await status(of: node, isHere: processes?[node] != nil)
         }
     }
 

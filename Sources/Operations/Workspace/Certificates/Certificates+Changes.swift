@@ -1,4 +1,6 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanTLS
 import SuanpanText
 import SuanpanWire
@@ -27,7 +29,7 @@ extension Certificates {
     }
 
     /// All certificates in this directory, the authorities first.
-    package func entries(cluster: ClusterID) throws(LaunchError) -> [Entry] {
+    package func entries(cluster: ClusterID) throws(Failure) -> [Entry] {
         let files = "\(authority), \(revoked)"
         let trust = try Self.attempt(files) { try Trust(authorityPEM: FileStore.bytes(authority), revokedPEM: lists()) }
         let authorities = try Self.attempt(files) { try trust.inspectAuthorities() }
@@ -41,13 +43,13 @@ extension Certificates {
     }
 
     /// Why the other nodes refuse a node's certificate, and the command that makes a new one. `nil` = they accept it.
-    func refusal(of node: NodeID) -> NodeStatus.NotVoting? {
+    package func refusal(of node: NodeID) -> NodeStatus.NotVoting? {
         let name = Self.name(of: node)
         guard let trust = try? Trust(authorityPEM: FileStore.bytes(authority), revokedPEM: lists()),
             let stored = try? trust.inspect(FileStore.bytes(certificate(name))), stored.status != .valid
         else { return nil }
         return NodeStatus.NotVoting(
-            "its certificate is \(stored.status.rawValue)", do: "suanpan cluster certificates --renew \(name)")
+            "its certificate is \(stored.status.rawValue)", do: "suanpan cluster certificates renew \(name)")
     }
 
     /// So `node-2` comes before `node-10`.
@@ -57,21 +59,21 @@ extension Certificates {
     }
 
     /// The certificates with these names.
-    func entries(_ names: [String], cluster: ClusterID) throws(LaunchError) -> [Entry] {
+    package func entries(_ names: [String], cluster: ClusterID) throws(Failure) -> [Entry] {
         let known = try entries(cluster: cluster).filter(\.isHeld)
-        return try names.map { name throws(LaunchError) in
+        return try names.map { name throws(Failure) in
             if let entry = known.first(where: { $0.name == name }) { return entry }
-            if name == "ca" { throw .usage("'ca' is the authority: --new-authority replaces it") }
+            if name == "ca" { throw .usage("'ca' is the authority: 'new-authority' replaces it") }
             // Another number is no mistyped word, but another participant.
             let similar = known.filter { $0.name.filter(\.isNumber) == name.filter(\.isNumber) }
             let advice = Spelling(name).closest(of: similar) { $0.name }.map { "did you mean '\($0.name)'?" }
-            let listing = "'suanpan cluster certificates\(flag)' lists all"
+            let listing = "'suanpan cluster certificates' lists all"
             throw .usage("there is no certificate '\(name)': \(advice ?? listing)")
         }
     }
 
     /// Issues new certificates with new keys to the same holders.
-    func renew(_ entries: [Entry], cluster: ClusterID) throws(LaunchError) {
+    package func renew(_ entries: [Entry], cluster: ClusterID) throws(Failure) {
         let issuer = try issuer()
         for entry in entries {
             if entry.name == Self.gatewayServer {
@@ -85,13 +87,14 @@ extension Certificates {
     }
 
     /// Puts certificates on the revocation list, and with them the former ones of the same names.
-    func revoke(_ entries: [Entry]) throws(LaunchError) {
+    package func revoke(_ entries: [Entry]) throws(Failure) {
         let issuer = try issuer()
         var texts: [[UInt8]] = []
         for entry in entries {
             guard entry.stored.authority == issuer.shortName else {
                 let end = entry.stored.authority == nil ? "" : " when '\(replacement)' is complete"
-                throw .failed(
+                throw Failure(
+                    .certificate,
                     "\(entry.name) cannot be revoked, because an earlier authority has issued it. But nobody accepts "
                         + "it any more\(end)")
             }
@@ -109,18 +112,18 @@ extension Certificates {
     private func formerFile(_ name: String) -> String { "\(directory)/former-\(name)" }
 
     /// The former certificates as PEM text; empty if there are none.
-    private func former(_ name: String) throws(LaunchError) -> [UInt8] {
+    private func former(_ name: String) throws(Failure) -> [UInt8] {
         try FileStore.bytesIfPresent(formerFile(name)) ?? []
     }
 
     /// Call this before a new certificate replaces the current one.
-    func keepFormer(_ name: String) throws(LaunchError) {
+    func keepFormer(_ name: String) throws(Failure) {
         guard let current = try FileStore.bytesIfPresent(certificate(name)) else { return }
         try FileStore.replace(formerFile(name), with: former(name) + current)
     }
 
     /// Forgets the former certificates of other authorities. Nobody accepts them any more.
-    private func forgetFormer(_ name: String, except issuer: CertificateAuthority) throws(LaunchError) {
+    private func forgetFormer(_ name: String, except issuer: CertificateAuthority) throws(Failure) {
         let before = try former(name)
         guard !before.isEmpty else { return }
         let left = try Self.attempt("\(formerFile(name))") { try issuer.issued(in: before) }
@@ -133,7 +136,7 @@ extension Certificates {
 
 /// A step of rotating the certificate authority. After each step, all nodes reload their files. So no node ever refuses
 /// a peer's certificate.
-enum AuthorityStep: String, Codable, CaseIterable, Sendable {
+package enum AuthorityStep: String, Codable, CaseIterable, Sendable {
     /// `ca.pem` gets the new authority beside the old one, so that everybody accepts the certificates of both.
     case add
     /// The new authority reissues all certificates.
@@ -142,7 +145,7 @@ enum AuthorityStep: String, Codable, CaseIterable, Sendable {
     case remove
 
     /// `nil` after the last step.
-    var next: AuthorityStep? { Self.allCases.drop { $0 != self }.dropFirst().first }
+    package var next: AuthorityStep? { Self.allCases.drop { $0 != self }.dropFirst().first }
 }
 
 extension Certificates {
@@ -150,7 +153,7 @@ extension Certificates {
     private static let newKey = "new-ca"
 
     /// Carries out one step. If it was interrupted, it can be repeated.
-    func carryOut(_ step: AuthorityStep, cluster: ClusterID) throws(LaunchError) {
+    package func carryOut(_ step: AuthorityStep, cluster: ClusterID) throws(Failure) {
         switch step {
         case .add:
             if FileStore.exists(key(Self.newKey)), (try? issuer(key: Self.newKey)) != nil { return }
@@ -173,13 +176,13 @@ extension Certificates {
     /// Whether everybody still trusts an authority whose key is gone. Nobody can revoke its certificates.
     ///
     /// - Parameter entries: all certificates.
-    func hasAuthorityWithoutKey(_ entries: [Entry]) -> Bool {
+    package func hasAuthorityWithoutKey(_ entries: [Entry]) -> Bool {
         entries.count { $0.name == "ca" } > 1 && !FileStore.exists(key(Self.newKey))
     }
 
     /// The certificates that are accepted now, or would be if they had not expired. A revoked certificate is renewed
     /// only if somebody names it.
-    func renewable(_ entries: [Entry]) -> [Entry] {
+    package func renewable(_ entries: [Entry]) -> [Entry] {
         entries.filter { $0.isHeld && $0.stored.status != .revoked && $0.stored.status != .refused }
     }
 }

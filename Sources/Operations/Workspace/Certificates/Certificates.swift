@@ -1,5 +1,7 @@
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanTLS
 import SuanpanText
 
@@ -10,6 +12,8 @@ import SuanpanText
 /// While the cluster gets a new authority, `ca.pem` has two of them, and `ca.key` belongs to the one that issues.
 package struct Certificates: Hashable, Sendable {
     package let directory: String
+
+    package init(directory: String) { self.directory = directory }
 
     private static let operatorName = "local"
     /// Ten years.
@@ -38,12 +42,12 @@ package struct Certificates: Hashable, Sendable {
     }
 
     /// Makes a new certificate authority, and certificates for everybody.
-    func make(cluster: ClusterID, nodes: [NodeID], participants: [ParticipantID]) throws(LaunchError) {
+    func make(cluster: ClusterID, nodes: [NodeID], participants: [ParticipantID]) throws(Failure) {
         try FileStore.makeDirectory(directory, mode: 0o700)
         let authority = try Self.newAuthority(of: cluster)
         try write("ca", authority.stored)
         try writeLists(of: authority)
-        func issue(_ name: String, _ role: CertificateHolder) throws(LaunchError) {
+        func issue(_ name: String, _ role: CertificateHolder) throws(Failure) {
             try write(name, self.issue([role], by: authority, cluster: cluster))
         }
         for node in nodes { try issue(Self.name(of: node), .node(node)) }
@@ -54,25 +58,25 @@ package struct Certificates: Hashable, Sendable {
         try makeAccountKey()
     }
 
-    package func credentials(_ name: String) throws(LaunchError) -> TLSCredentials {
+    package func credentials(_ name: String) throws(Failure) -> TLSCredentials {
         try credentials(
             IssuedCertificate(
                 certificatePEM: try FileStore.bytes(certificate(name)), keyPEM: try FileStore.bytes(key(name))))
     }
 
     /// Makes a certificate for one more participant. The directory's certificate authority signs it.
-    package func issue(participant: ParticipantID, cluster: ClusterID) throws(LaunchError) {
+    package func issue(participant: ParticipantID, cluster: ClusterID) throws(Failure) {
         try write(Self.name(of: participant), issue([.participant(participant)], by: issuer(), cluster: cluster))
     }
 
     /// Credentials for a service bureau that works for several participants. One certificate names all of them. It is
     /// not written to disk.
-    package func bureau(_ participants: [ParticipantID], cluster: ClusterID) throws(LaunchError) -> TLSCredentials {
+    package func bureau(_ participants: [ParticipantID], cluster: ClusterID) throws(Failure) -> TLSCredentials {
         try credentials(issue(participants.map { .participant($0) }, by: issuer(), cluster: cluster))
     }
 
     /// A certificate together with the trust anchors and revocation lists that its holder needs.
-    private func credentials(_ issued: IssuedCertificate) throws(LaunchError) -> TLSCredentials {
+    private func credentials(_ issued: IssuedCertificate) throws(Failure) -> TLSCredentials {
         // The lists come last: `ca.pem` never lacks the authority of a list that is read after it.
         TLSCredentials(
             authorityPEM: try FileStore.bytes(authority), certificatePEM: issued.certificatePEM, keyPEM: issued.keyPEM,
@@ -83,14 +87,14 @@ package struct Certificates: Hashable, Sendable {
 // MARK: - The authority
 
 extension Certificates {
-    static func newAuthority(of cluster: ClusterID) throws(LaunchError) -> CertificateAuthority {
+    package static func newAuthority(of cluster: ClusterID) throws(Failure) -> CertificateAuthority {
         try attempt("a certificate authority cannot be made") {
             try CertificateAuthority(name: "Suanpan \(cluster)", validity: validity)
         }
     }
 
     /// The authority that issues and revokes certificates.
-    func issuer() throws(LaunchError) -> CertificateAuthority {
+    package func issuer() throws(Failure) -> CertificateAuthority {
         guard canIssue else {
             throw .configuration(
                 "\(key("ca")) is missing, and without it nobody can issue or revoke certificates. Use the workspace in "
@@ -101,23 +105,22 @@ extension Certificates {
     }
 
     /// The authority in `ca.pem` that has this key.
-    func issuer(key name: String) throws(LaunchError) -> CertificateAuthority {
+    package func issuer(key name: String) throws(Failure) -> CertificateAuthority {
         let stored = IssuedCertificate(
             certificatePEM: try FileStore.bytes(authority), keyPEM: try FileStore.bytes(key(name)))
         return try Self.attempt("\(authority) and \(key(name))") { try CertificateAuthority(stored) }
     }
 
     /// The command that replaces the authority.
-    var replacement: String { "suanpan cluster certificates --new-authority\(flag)" }
+    package var replacement: String { "suanpan cluster certificates new-authority" }
 
     var workspace: Workspace {
         Workspace(path: String(directory[..<(directory.lastIndex(of: "/") ?? directory.endIndex)]))
     }
-    var flag: String { workspace.flag }
 
-    func issue(
+    package func issue(
         _ roles: [CertificateHolder], by issuer: CertificateAuthority, cluster: ClusterID
-    ) throws(LaunchError) -> IssuedCertificate {
+    ) throws(Failure) -> IssuedCertificate {
         guard issuer.end > Clocks.wall() else {
             throw .configuration(
                 "the certificate authority expired on \(issuer.end.date), so nobody accepts its certificates: "
@@ -129,16 +132,16 @@ extension Certificates {
     }
 
     /// The revocation lists; `nil` if there is no such file.
-    func lists() throws(LaunchError) -> [UInt8]? { try FileStore.bytesIfPresent(revoked) }
+    package func lists() throws(Failure) -> [UInt8]? { try FileStore.bytesIfPresent(revoked) }
 
     /// Writes the revocation lists, with a new one of `issuer`.
     ///
     /// - Parameters:
     ///   - certificates: PEM texts of the certificates that `issuer` revokes now.
     ///   - keepsOthers: whether the lists of other authorities stay.
-    func writeLists(
+    package func writeLists(
         of issuer: CertificateAuthority, revoking certificates: [[UInt8]] = [], keepsOthers: Bool = true
-    ) throws(LaunchError) {
+    ) throws(Failure) {
         let before = try lists()
         let after = try Self.attempt("\(revoked) cannot be made") {
             try issuer.revoke(certificates, after: before, keepsOthers: keepsOthers, at: Clocks.wall())
@@ -146,7 +149,7 @@ extension Certificates {
         try FileStore.replace(revoked, with: after)
     }
 
-    func write(_ name: String, _ issued: IssuedCertificate) throws(LaunchError) {
+    package func write(_ name: String, _ issued: IssuedCertificate) throws(Failure) {
         try keepFormer(name)
         try FileStore.replace(key(name), with: issued.keyPEM, mode: 0o600)
         try FileStore.replace(certificate(name), with: issued.certificatePEM)
@@ -154,10 +157,10 @@ extension Certificates {
     }
 
     /// Turns an error of OpenSSL into one that says what has failed.
-    static func attempt<Value>(_ subject: @autoclosure () -> String, _ work: () throws -> Value) throws(LaunchError)
+    static func attempt<Value>(_ subject: @autoclosure () -> String, _ work: () throws -> Value) throws(Failure)
         -> Value
     {
-        do { return try work() } catch { throw error as? LaunchError ?? .failed("\(subject()): \(error)") }
+        do { return try work() } catch { throw error as? Failure ?? Failure(.certificate, "\(subject()): \(error)") }
     }
 
     /// From now on.

@@ -1,5 +1,7 @@
 import Glibc
+import SuanpanCommandSupport
 import SuanpanDigests
+import SuanpanFiles
 
 extension Certificates {
     /// The file of the `AccountKey`. It belongs to no certificate, so a new authority leaves it alone.
@@ -9,7 +11,7 @@ extension Certificates {
 extension Workspace {
     /// The key that turns account numbers into tokens. If an older workspace lacks it, it is made now, but only beside
     /// the authority's key: a cluster must never have two.
-    package func accountKey() throws(LaunchError) -> AccountKey {
+    package func accountKey() throws(Failure) -> AccountKey {
         guard hasCluster || FileStore.exists(topologyFile) else { throw .noCluster(workspace: root) }
         let path = certificates.accountKey
         if !FileStore.exists(path) {
@@ -28,7 +30,7 @@ extension Workspace {
 }
 
 extension Certificates {
-    func makeAccountKey() throws(LaunchError) {
+    func makeAccountKey() throws(Failure) {
         try FileStore.replace(accountKey, with: AccountKey().text, mode: 0o600)
     }
 }

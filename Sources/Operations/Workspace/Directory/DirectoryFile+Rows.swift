@@ -258,7 +258,7 @@ struct RowReader {
         return wrong(name, "'\(text)' has control characters, or more than \(bytes) bytes in UTF-8")
     }
 
-    static func key(_ instructing: ParticipantID, _ debtors: Permission.Debtors) -> String {
+    package static func key(_ instructing: ParticipantID, _ debtors: Permission.Debtors) -> String {
         "permission of \(instructing) over \(debtors.text)"
     }
 }

@@ -69,7 +69,7 @@ package struct DirectoryFile: Sendable {
             }
         }
 
-        func changes(_ reader: inout RowReader, key: AccountKey?) -> [DirectoryChange] {
+        package func changes(_ reader: inout RowReader, key: AccountKey?) -> [DirectoryChange] {
             switch self {
             case .participants:
                 let participant = reader.participant()
@@ -192,7 +192,7 @@ package struct DirectoryFile: Sendable {
     }
 
     /// Names the participant, permission or merchant that a change affects. Used in messages, and to find duplicates.
-    static func key(_ change: DirectoryChange) -> String {
+    package static func key(_ change: DirectoryChange) -> String {
         switch change {
         case .participant(let participant): "participant \(participant.id)"
         case .permission(let permission): RowReader.key(permission.instructing, permission.debtors)

@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanText
 
 /// Profiles of participants. It finds the participant that somebody has named, and shows names beside ids.
@@ -18,21 +19,21 @@ package struct ParticipantNames: Sendable {
     package func label(_ id: ParticipantID) -> String { "\(id)" + (profiles[id].map { " (\($0.name))" } ?? "") }
 
     /// The id, if the text is a plain number. Such a text is never a name, so it needs no directory.
-    package static func id(in text: String, flag: String) throws(FlagError) -> ParticipantID? {
+    package static func id(in text: String, flag: String) throws(Failure) -> ParticipantID? {
         guard text.allSatisfy({ $0.isASCII && $0.isNumber }) else { return nil }
         // A member id without its clearing system must not pass for the id of another participant.
         guard let number = UInt32(text), "\(number)" == text else {
-            throw FlagError(
+            throw Failure.usage(
                 "\(flag) '\(text)' is not a participant's id: write a member id with its clearing system, as in "
                     + "CNAPS:102100099996")
         }
-        guard number > 0 else { throw FlagError("\(flag) 0: participants are numbered from 1") }
+        guard number > 0 else { throw Failure.usage("\(flag) 0: participants are numbered from 1") }
         return ParticipantID(number)
     }
 
     /// The one participant that has this name, BIC or `SYSTEM:member id`, in any case. It never guesses, because the
     /// result decides who is paid.
-    package func participant(_ text: String, flag: String) throws(FlagError) -> ParticipantID {
+    package func participant(_ text: String, flag: String) throws(Failure) -> ParticipantID {
         let (lower, upper) = (text.lowercased(), text.uppercased())
         // A BIC of 8 characters has the branch code XXX. A member id has a colon.
         let identifier = upper.count == 8 && !upper.contains(":") ? upper + "XXX" : upper
@@ -44,7 +45,7 @@ package struct ParticipantNames: Sendable {
                 || mayBeName && one.name.lowercased() == lower && !Self.isIdentifier(one.name)
         }
         guard matches.count < 2 else {
-            throw FlagError("\(flag) '\(text)' is ambiguous: give the id of \(candidates(matches))")
+            throw Failure.usage("\(flag) '\(text)' is ambiguous: give the id of \(candidates(matches))")
         }
         if let match = matches.first { return match.participant }
         var similar = all.filter { $0.name.lowercased().contains(lower) }
@@ -54,7 +55,7 @@ package struct ParticipantNames: Sendable {
         let advice =
             similar.isEmpty
             ? "'suanpan participants list --profiles' shows all" : "did you mean \(candidates(similar))?"
-        throw FlagError("\(flag) '\(text)': no participant has this name, BIC or member id: \(advice)")
+        throw Failure.usage("\(flag) '\(text)': no participant has this name, BIC or member id: \(advice)")
     }
 
     /// Whether the text has the form of a BIC or of `SYSTEM:member id`, in capitals.

@@ -1,5 +1,7 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanFiles
 import SuanpanTLS
 
 /// The certificates of the gateways, and the files of their callers.
@@ -20,7 +22,7 @@ extension Certificates {
 
     /// Issues what gateways with this file lack, and the files of these callers. A client certificate that names other
     /// participants than the file is replaced.
-    func issue(for file: GatewayFile, callers: [ParticipantID], cluster: ClusterID) throws(LaunchError) {
+    func issue(for file: GatewayFile, callers: [ParticipantID], cluster: ClusterID) throws(Failure) {
         let issuer = try issuer()
         if !FileStore.exists(certificate(Self.gatewayServer)) {
             try issueServer(Self.gatewayServer, hosts: file.hosts, by: issuer)
@@ -45,14 +47,14 @@ extension Certificates {
         }
     }
 
-    func issueServer(_ name: String, hosts: [String], by issuer: CertificateAuthority) throws(LaunchError) {
+    func issueServer(_ name: String, hosts: [String], by issuer: CertificateAuthority) throws(Failure) {
         let issued = try Self.attempt("\(certificate(name)) cannot be made") {
             try issuer.issue(uris: [], hosts: hosts, name: name, serves: true, validity: Self.validity)
         }
         try write(name, issued)
     }
 
-    func writeBrowserFile(_ name: String) throws(LaunchError) {
+    func writeBrowserFile(_ name: String) throws(Failure) {
         if !FileStore.exists(passwordFile(name)) {
             // 100 bits, without the characters that look alike.
             let password = String((0..<20).map { _ in "abcdefghijkmnpqrstuvwxyz23456789".randomElement()! })

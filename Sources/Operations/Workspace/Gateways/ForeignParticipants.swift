@@ -36,7 +36,7 @@ package struct ForeignParticipants: Codable, Hashable, Sendable {
     private static let largestPayment: UInt64 = 3_500_000
 
     /// What the directory gets for them.
-    func changes(gatewayBanks: [ParticipantID], caps: Population.Caps) -> [DirectoryChange] {
+    package func changes(gatewayBanks: [ParticipantID], caps: Population.Caps) -> [DirectoryChange] {
         let rows: [(ParticipantKind, UInt16, name: String, bic: String)] = [
             (.paymentInstitution, Self.currency, "Europa Wallet", "EWALDEF0"),
             (.fxProvider, Self.currency, "Meridian FX Frankfurt", "MEFXDEF0"),

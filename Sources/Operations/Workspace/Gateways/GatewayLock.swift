@@ -1,5 +1,7 @@
 import Glibc
+import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanFiles
 import SuanpanText
 
 /// What a running gateway says about itself. Commands find it there, whoever has started the gateway.
@@ -22,12 +24,13 @@ package struct GatewayLock: Sendable {
         try FileStore.makeDirectory(workspace.gatewayDirectory, mode: 0o700)
         let path = "\(workspace.gatewayDirectory)/\(number).lock"
         let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw LaunchError.file(path: path, action: "open", code: errno) }
+        guard descriptor >= 0 else { throw Failure.file(path: path, action: "open", code: errno) }
         // A command may be testing the lock, or the last process may still be ending.
         guard try await waitUntil(for: .seconds(1), { flock(descriptor, LOCK_EX | LOCK_NB) == 0 }) else {
             let running = workspace.runningGateways()
             let address = running[number].flatMap { $0.map { " at \($0.address)" } } ?? ""
-            throw LaunchError.failed(
+            throw Failure(
+                .alreadyRunning,
                 "gateway \(number) runs already\(address). Another one needs an inbox and a port of its own: add "
                     + "--number \((running.keys.max() ?? number) + 1) --port PORT")
         }
@@ -35,7 +38,7 @@ package struct GatewayLock: Sendable {
         try FileStore.removeAll(report)
     }
 
-    package func publish(_ gateway: RunningGateway) throws(LaunchError) {
+    package func publish(_ gateway: RunningGateway) throws(Failure) {
         try FileStore.replace(report, with: JSON.text(gateway))
     }
 }

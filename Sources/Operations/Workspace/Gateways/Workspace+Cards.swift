@@ -1,5 +1,7 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanTLS
 
 /// The card link and the simulated issuer of a local cluster.
@@ -10,7 +12,7 @@ extension Workspace {
     package func cardFile(of network: ParticipantID) -> String { "\(gatewayDirectory)/card-link-\(network).sqlite" }
 
     /// The card network that the supervisor serves: its issuer's port, and its link's admin port.
-    package func cards() throws(LaunchError) -> (network: ParticipantID, issuer: Int, admin: Int)? {
+    package func cards() throws(Failure) -> (network: ParticipantID, issuer: Int, admin: Int)? {
         guard hasCluster else { return nil }
         let state = try state()
         guard let network = state.foreign?.cardNetwork, let ports = state.gateways.first else { return nil }
@@ -22,15 +24,18 @@ extension Workspace {
         try FileStore.makeDirectory(gatewayDirectory, mode: 0o700)
         let path = "\(gatewayDirectory)/card-link-\(network).lock"
         let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw LaunchError.file(path: path, action: "open", code: errno) }
+        guard descriptor >= 0 else { throw Failure.file(path: path, action: "open", code: errno) }
         // The last process may still be ending.
         guard try await waitUntil(for: .seconds(1), { flock(descriptor, LOCK_EX | LOCK_NB) == 0 }) else {
-            throw LaunchError.failed("the card link of network \(network) runs already: --list shows its open rows")
+            throw Failure(
+                .alreadyRunning,
+                "the card link of network \(network) runs already: 'suanpan gateway card-link list' shows its open rows"
+            )
         }
     }
 
     /// Issues the certificate of a network's issuer, if it is missing and this workspace has the authority's key.
-    package func certifyIssuer(of network: ParticipantID) throws(LaunchError) {
+    package func certifyIssuer(of network: ParticipantID) throws(Failure) {
         let name = Certificates.issuerName(of: network)
         var isMissing: Bool { !FileStore.exists(certificates.certificate(name)) }
         guard isMissing, FileStore.exists(certificates.key("ca")) else { return }
@@ -45,13 +50,4 @@ extension Certificates {
 
     /// The issuer's certificate has this as its DNS name too. So no other server passes for it, wherever it runs.
     package static func issuerName(of network: ParticipantID) -> String { "\(issuerPrefix)\(network)" }
-}
-
-extension Child {
-    /// It is ready when it has signed on.
-    package static let cardLink = Child(name: "card-link", arguments: ["gateway", "card-link"], reportsReady: true)
-    package static let issuer = Child(name: "issuer", arguments: ["simulate", "issuer"], reportsReady: true)
-
-    /// Whether the supervisor starts it again if it dies.
-    var isRevived: Bool { gateway != nil || self == .cardLink || self == .issuer }
 }

@@ -1,6 +1,8 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanFiles
 import SuanpanTLS
 import Synchronization
 
@@ -26,7 +28,7 @@ extension Workspace {
         let credentials = try certificates.credentials(name)
         for copy in copies where copy.lists != credentials.revokedPEM {
             do { try Trust(credentials).requireRevocations(of: copy.lists) } catch {
-                throw LaunchError.configuration(
+                throw Failure.configuration(
                     "\(certificates.directory)/revoked.pem: \(error). A newer list is \(copy.path)")
             }
         }
@@ -44,58 +46,29 @@ extension Workspace {
     package func path(_ path: String) -> String { path.hasPrefix("/") ? path : "\(root)/\(path)" }
 
     /// It has no participants if the file is missing.
-    package func gatewayFile() throws(LaunchError) -> GatewayFile {
+    package func gatewayFile() throws(Failure) -> GatewayFile {
         guard FileStore.exists(gatewayPath) else { return GatewayFile() }
-        return try LaunchError.configuring { try GatewayFile(path: gatewayPath) }
+        return try Failure.configuring { try GatewayFile(path: gatewayPath) }
     }
 
     /// The numbers of the gateways that the supervisor runs: none until they have a participant. With a broken file
     /// they start, and say what is wrong.
-    package func supervisedGateways() throws(LaunchError) -> [Int] {
+    package func supervisedGateways() throws(Failure) -> [Int] {
         (try? gatewayFile())?.participants.isEmpty == true ? [] : try state().gateways.indices.map { $0 + 1 }
     }
 
     /// The two banks that the gateways of a new cluster have; `nil` if they lack one.
-    package func gatewayBanks() throws(LaunchError) -> (ParticipantID, ParticipantID)? {
+    package func gatewayBanks() throws(Failure) -> (ParticipantID, ParticipantID)? {
         let count = try state().participants
         let ids = Population.gatewayBanks(beside: count).participants.map(\.id)
         return count > 0 && GatewayParticipants(self).now.isSuperset(of: ids) ? (ids[0], ids[1]) : nil
     }
 
-    /// Lets the gateways act for these participants, and issues their files. Returns when all gateways on this machine
-    /// do so.
-    ///
-    /// - Parameter standsIn: `nil` = as before, and no for a new participant.
-    @discardableResult
-    package func addToGateway(_ ids: [ParticipantID], standsIn: Bool?) async throws -> [GatewayFile.Participant] {
-        let cluster = try topology().cluster
-        let added = try await onThread {
-            let lock = try lock(certificates.lockFile)
-            defer { close(lock) }
-            return try write(gatewayFile(), adding: ids, standsIn: standsIn, cluster: cluster)
-        }
-        if let now = try supervision(), now.phase == .running {
-            try writeTargets(of: topology())
-            // A gateway that has ended stays so. It may be the work of a fault.
-            for child in try supervisedGateways().map(Child.gateway) where now[child.name] == nil {
-                try await SupervisorClient(self).start(child)
-            }
-        }
-        var late: [Int] = []
-        try await waitUntil(every: .milliseconds(20), for: Supervisor.startTimeout) {
-            late = runningGateways().filter { !Set(added).isSubset(of: $0.value?.participants ?? []) }.map(\.key)
-            return late.isEmpty
-        }
-        guard let number = late.min() else { return added }
-        throw LaunchError.timeout(
-            waitingFor: "gateway \(number)", Supervisor.startTimeout, state: "its log says why it keeps the old file")
-    }
-
     /// The file comes last. So a gateway finds the certificates of all participants that it reads there.
     @discardableResult
-    func write(
+    package func write(
         _ file: GatewayFile, adding ids: [ParticipantID], standsIn: Bool?, cluster: ClusterID
-    ) throws(LaunchError) -> [GatewayFile.Participant] {
+    ) throws(Failure) -> [GatewayFile.Participant] {
         var file = file
         let added = ids.map { id in
             let index = file.participants.firstIndex { $0.id == id }
@@ -133,7 +106,7 @@ package final class GatewayParticipants: Sendable {
 extension Population {
     /// Two more banks, which use the gateway of a new cluster. No load and no simulated bank knows them. Their ids
     /// are the same in all clusters up to the usual size.
-    static func gatewayBanks(beside count: Int, caps: Caps = .realistic) -> Population {
+    package static func gatewayBanks(beside count: Int, caps: Caps = .realistic) -> Population {
         var banks = generate(count: minimumCount)
         banks.participants = (1...2).map {
             Participant(

@@ -3,6 +3,7 @@ import SuanpanClient
 import SuanpanGatewayModel
 import SuanpanGatewayStore
 import SuanpanISO20022
+import SuanpanProducts
 
 /// Finds the payment that a pacs.002, pacs.004 or pacs.028 means. They seldom have its agents and its date.
 ///
@@ -44,8 +45,7 @@ extension Gateway {
     func original(of refund: PaymentReturn, _ call: Call) async throws -> PaymentView {
         var found = try await payments(fitting: refund.original, call, days: messageDays, mayBeOwn: false) {
             record, party in
-            // A refund passes blocks. So the refund of a refund could take money out of a blocked account.
-            record.creditor == party && record.amount > 0 && record.kind != .refund
+            record.creditor == party && RefundRefusal(record) == nil
         }
         found.removeAll { $0.status != .accepted }
         found.prefer { $0.record.amount >= refund.amount.units }

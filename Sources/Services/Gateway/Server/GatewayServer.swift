@@ -5,6 +5,7 @@ import NIOPosix
 import ServiceLifecycle
 import SuanpanClearingModel
 import SuanpanHTTP
+import SuanpanService
 import SuanpanTLS
 
 /// Serves a gateway over HTTPS to holders of the cluster's certificates. Its admin port has `/healthz` and `/metrics`.
@@ -58,10 +59,16 @@ package final class GatewayServer: Sendable {
                 service: service, limits: limits, credentials: first, cluster: cluster, log: log, on: loop)
             return Listener(made, eventLoop: loop)
         }.get()
-        let admin = try await loop.submit { [loop] in NIOLoopBound(Self.admin(of: listener.value), eventLoop: loop) }
-            .get()
-        let adminSocket = try await bind(adminHost, adminPort) { try admin.value.accept($0) }
-        defer { adminSocket.close(promise: nil) }
+        let pages: [String: @Sendable () -> HTTPResponse] = [
+            GatewayListener.healthRoute: { listener.value.healthForOperators },
+            "GET /metrics": { listener.value.metrics },
+        ]
+        try await AdminServer.serve(pages, address: adminHost, port: adminPort, on: loop) { adminPort in
+            try await serve(listener, adminPort: adminPort, ready: ready)
+        }
+    }
+
+    private func serve(_ listener: Listener, adminPort: Int, ready: @Sendable (Int, Int) -> Void) async throws {
         let socket = try await bind(host, port) { try listener.value.accept($0) }
         await withDiscardingTaskGroup { group in
             group.addTask { await self.service.follow() }
@@ -72,7 +79,7 @@ package final class GatewayServer: Sendable {
                     while (try? await Task.sleep(for: .seconds(1))) != nil { await self.run(check, for: listener) }
                 }
             }
-            let (port, adminPort) = (socket.localAddress?.port ?? port, adminSocket.localAddress?.port ?? adminPort)
+            let port = socket.localAddress?.port ?? port
             log.write(.listening, ["host": "\(host)", "port": "\(port)", "admin_port": "\(adminPort)"])
             ready(port, adminPort)
             try? await gracefulShutdown()
@@ -94,21 +101,6 @@ package final class GatewayServer: Sendable {
                 .bind(host: host, port: port).get()
         } catch {
             throw SocketError(error, address: host, port: port, local: host)
-        }
-    }
-
-    private static func admin(of listener: GatewayListener) -> HTTPServer {
-        let routes = HTTPRoutes([
-            GatewayListener.healthRoute: \GatewayListener.healthForOperators, "GET /metrics": \.metrics,
-        ])
-        var limits = HTTPLimits()
-        (limits.connections, limits.evictsAny, limits.headBytes, limits.bodyBytes) = (32, true, 16 << 10, 0)
-        return HTTPServer(limits: limits) { request, connection in
-            do throws(HTTPError) {
-                connection.send(listener[keyPath: try routes.match(request.get()).route])
-            } catch {
-                connection.send(HTTPResponse(error, text: "\(error)\n"))
-            }
         }
     }
 

@@ -1,5 +1,6 @@
 import SuanpanArchiveRows
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanText
 import SuanpanWire
 
@@ -17,7 +18,7 @@ extension Archive {
             text += more
             guard let end = text.lastIndex(of: UInt8(ascii: "\n")) else { return }
             guard let lines = OutcomeRows.lines(text[..<end]) else {
-                throw OversightError.invalid("the archive has an outcome that this version does not know")
+                throw Failure(.archive, "the archive has an outcome that this version does not know")
             }
             receive(lines)
             text.removeSubrange(...end)

@@ -1,6 +1,7 @@
 import FoundationEssentials
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanEmbedded
 import SuanpanText
 
@@ -29,15 +30,15 @@ package struct Archive: Sendable {
     package init(folder path: String, hashesAll: Bool = false) throws {
         let files = ArchiveFolder(path)
         guard let progress = try files.load(ExportProgress.self, from: "cursor") else {
-            throw OversightError.noArchive(folder: path)
+            throw Failure(.notFound, "no archive in \(path): run 'suanpan oversight export --once', or give --archive")
         }
         (folder, duckDB, cluster) = (files.path, try DuckDB(), ClusterID(String(progress.cursor.prefix(32))))
-        lostParts = try files.numbered(in: "lost").flatMap { _, epoch in
+        lostParts = try files.numbered(Epoch.self, in: "lost").flatMap { _, epoch in
             try files.names(in: epoch).filter { $0.hasSuffix(".parquet") }.map { "\(epoch)/\($0)" }
         }
         gaps = try files.load([Gap].self, from: "gaps") ?? []
         let known = gaps
-        for window in stride(from: 1, through: progress.checked, by: 1) {
+        for window in WindowID(1).through(progress.checked) {
             guard let manifest = try? files.load(Manifest.self, from: ArchiveFolder.manifest(window)) else {
                 let isKnown = known.contains { ($0.first...$0.last).contains(window) }
                 if !isKnown { gaps.add(window, "the manifest is missing or damaged") }
@@ -47,7 +48,7 @@ package struct Archive: Sendable {
                 gaps.add(window, damage)
             } else {
                 manifests.append(manifest)
-                completeWindows.append(WindowID(window))
+                completeWindows.append(window)
                 outcomeCount += manifest.outcomes
             }
         }

@@ -1,5 +1,8 @@
 import FoundationEssentials
 import Glibc
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanText
 import SystemPackage
 
@@ -13,11 +16,11 @@ struct ArchiveFolder: Sendable {
             FilePath(FileManager.default.currentDirectoryPath).pushing(FilePath(path)).lexicallyNormalized().string
     }
 
-    static func parts(_ window: UInt32) -> String { "payments/window=\(window)" }
-    static func tables(_ window: UInt32) -> String { "windows/window=\(window)" }
-    static func manifest(_ window: UInt32) -> String { "\(tables(window))/manifest.json" }
+    static func parts(_ window: WindowID) -> String { "payments/window=\(window)" }
+    static func tables(_ window: WindowID) -> String { "windows/window=\(window)" }
+    static func manifest(_ window: WindowID) -> String { "\(tables(window))/manifest.json" }
     /// Has what the archive had before this epoch, and what is no longer true.
-    static func lost(in epoch: UInt16) -> String { "lost/epoch=\(epoch)" }
+    static func lost(in epoch: Epoch) -> String { "lost/epoch=\(epoch)" }
 
     subscript(name: String) -> String { "\(path)/\(name)" }
 
@@ -27,8 +30,9 @@ struct ArchiveFolder: Sendable {
     }
 
     /// The folders `NAME=NUMBER` in a folder.
-    func numbered(in folder: String) throws -> [(number: UInt32, path: String)] {
-        try names(in: folder).compactMap { name in UInt32(name.drop { !$0.isNumber }).map { ($0, "\(folder)/\(name)") }
+    func numbered<ID: Identifier>(_: ID.Type, in folder: String) throws -> [(number: ID, path: String)] {
+        try names(in: folder).compactMap { name in
+            ID.RawValue(name.drop { !$0.isNumber }).map { (ID($0), "\(folder)/\(name)") }
         }
     }
 
@@ -48,12 +52,10 @@ struct ArchiveFolder: Sendable {
     func load<Value: Decodable>(_ type: Value.Type, from name: String) throws -> Value? {
         guard status(name) != nil else { return nil }
         if let value = try? JSON.decode(type, from: try read(name)) { return value }
-        throw OversightError.invalid("\(self[name]) is unreadable or damaged: restore it from a backup")
+        throw Failure(.archive, "\(self[name]) is unreadable or damaged: restore it from a backup")
     }
 
-    func write(_ bytes: [UInt8], to name: String) throws {
-        try with(name, "write", .writeOnly, [.create, .truncate]) { _ = try $0.writeAll(bytes) }
-    }
+    func write(_ bytes: [UInt8], to name: String) throws { try FileStore.write(bytes, to: self[name], mode: 0o666) }
 
     /// Replaces a file atomically and durably.
     func store(_ value: some Encodable, as name: String) throws {
@@ -63,48 +65,25 @@ struct ArchiveFolder: Sendable {
 
     /// Syncs files, renames them, and syncs the folders that have changed.
     func publish(_ files: [(from: String, to: String)]) throws {
-        var changed: Set<String> = []
-        for (old, new) in files {
+        var parentsOfNew: Set<String> = []
+        for (_, new) in files {
             let folder = FilePath(new).removingLastComponent()
-            if status(folder.string) == nil { changed.formUnion(["", folder.removingLastComponent().string]) }
-            changed.insert(folder.string)
+            if status(folder.string) == nil { parentsOfNew.formUnion(["", folder.removingLastComponent().string]) }
             try makeFolder(folder.string)
-            try sync(old)
-            guard rename(self[old], self[new]) == 0 else { throw failure("rename", old, errno) }
         }
-        for folder in changed { try sync(folder) }
+        try FileStore.publish(files.map { (self[$0.from], self[$0.to]) })
+        for folder in parentsOfNew { try sync(folder) }
     }
 
-    func makeFolder(_ name: String) throws {
-        var folder = FilePath("/")
-        for component in FilePath(self[name]).components {
-            folder.append(component)
-            guard mkdir(folder.string, 0o777) == 0 || errno == EEXIST else { throw failure("create", name, errno) }
-        }
-    }
+    func makeFolder(_ name: String) throws { try FileStore.makeDirectory(self[name], mode: 0o777) }
 
     func remove(_ name: String) throws {
         if status(name) != nil { try FileManager.default.removeItem(atPath: self[name]) }
     }
 
-    func sync(_ name: String) throws {
-        try with(name, "sync", .readOnly) { if fsync($0.rawValue) != 0 { throw Errno(rawValue: errno) } }
-    }
+    func sync(_ name: String) throws { try FileStore.sync(self[name]) }
 
-    private func with(
-        _ name: String, _ action: String, _ mode: FileDescriptor.AccessMode,
-        _ options: FileDescriptor.OpenOptions = [], _ body: (FileDescriptor) throws -> Void
-    ) throws {
-        do {
-            let file = try FileDescriptor.open(
-                self[name], mode, options: options.union(.closeOnExec), permissions: .init(rawValue: 0o666))
-            try file.closeAfter { try body(file) }
-        } catch let error as Errno {
-            throw failure(action, name, error.rawValue)
-        }
-    }
-
-    func failure(_ action: String, _ name: String, _ code: Int32) -> OversightError {
+    func failure(_ action: String, _ name: String, _ code: Int32) -> Failure {
         .file(path: self[name], action: action, code: code)
     }
 }

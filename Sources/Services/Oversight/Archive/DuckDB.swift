@@ -1,27 +1,14 @@
 import FoundationEssentials
 import Glibc
+import SuanpanCommandSupport
 import Subprocess
 import SystemPackage
 
-package enum OversightError: Error, Hashable, Sendable, CustomStringConvertible {
-    case noDuckDB
-    /// DuckDB has refused a statement, or has failed. The text is its own.
-    case duckDB(String)
-    case noArchive(folder: String)
-    case file(path: String, action: String, code: Int32)
-    /// The text says what is wrong, and what to do.
-    case invalid(String)
+extension Failure {
+    static let duckDBPrefix = "DuckDB: "
 
-    package var description: String {
-        switch self {
-        case .noDuckDB:
-            "no 'duckdb' on the PATH: run scripts/duckdb.sh in the source tree, or 'pip install duckdb-cli'"
-        case .duckDB(let message): "DuckDB: \(message)"
-        case .noArchive(let folder): "no archive in \(folder): run 'suanpan oversight export --once', or give --archive"
-        case .file(let path, let action, let code): "cannot \(action) \(path): \(String(cString: strerror(code)))"
-        case .invalid(let message): message
-        }
-    }
+    /// DuckDB has refused a statement, or has failed. The text is its own.
+    static func duckDB(_ message: String) -> Failure { Failure(.query, duckDBPrefix + message) }
 }
 
 /// DuckDB's command-line program. Each call starts one child process, which takes about 50 ms.
@@ -39,7 +26,8 @@ package struct DuckDB: Sendable {
             folders.append(own[..<build.upperBound] + "duckdb")
         }
         guard let found = folders.map({ "\($0)/duckdb" }).first(where: Self.isProgram) else {
-            throw OversightError.noDuckDB
+            throw Failure.configuration(
+                "no 'duckdb' on the PATH: run scripts/duckdb.sh in the source tree, or 'pip install duckdb-cli'")
         }
         path = found
     }
@@ -76,6 +64,6 @@ package struct DuckDB: Sendable {
         try Task.checkCancellation()
         guard !result.terminationStatus.isSuccess || !isSent else { return }
         let message = result.standardError.split(separator: "\n").joined(separator: "\n")
-        throw OversightError.duckDB(message.isEmpty ? "\(path) has ended: \(result.terminationStatus)" : message)
+        throw Failure.duckDB(message.isEmpty ? "\(path) has ended: \(result.terminationStatus)" : message)
     }
 }

@@ -18,14 +18,14 @@ struct Manifest: Codable {
         }
     }
 
-    var window: UInt32
+    var window: WindowID
     /// The number of rows in the parts.
     var outcomes: Int
     var files: [File]
     /// The SHA-256 of the rows of the closed report. After a loss, it shows whether the report has changed.
     var report: String?
     /// After a loss: the first of the windows that add up only together with this one.
-    var togetherFrom: UInt32?
+    var togetherFrom: WindowID?
 
     /// What is wrong with the first file that is not as it was written; `nil` = nothing.
     ///
@@ -43,8 +43,8 @@ struct Manifest: Codable {
 
 /// Windows of which the archive lacks something.
 package struct Gap: Codable, Hashable, Sendable, CustomStringConvertible {
-    package var first: UInt32
-    package var last: UInt32
+    package var first: WindowID
+    package var last: WindowID
     package var reason: String
 
     package var description: String { (first == last ? "window \(first)" : "windows \(first)–\(last)") + ": \(reason)" }
@@ -52,8 +52,8 @@ package struct Gap: Codable, Hashable, Sendable, CustomStringConvertible {
 
 extension [Gap] {
     /// Joins neighbours with the same reason, and adds nothing twice.
-    mutating func add(_ window: UInt32, _ reason: String) {
-        if let known = lastIndex(where: { $0.reason == reason && ($0.first...$0.last + 1).contains(window) }) {
+    mutating func add(_ window: WindowID, _ reason: String) {
+        if let known = lastIndex(where: { $0.reason == reason && ($0.first...$0.last.next).contains(window) }) {
             self[known].last = Swift.max(self[known].last, window)
         } else {
             append(Gap(first: window, last: window, reason: reason))
@@ -66,5 +66,22 @@ struct ExportProgress: Codable {
     /// The text of a `FeedCursor`. All outcomes before it are in parts.
     var cursor: String
     /// Each window up to this one has a manifest or a gap.
-    var checked: UInt32 = 0
+    var checked: WindowID = .zero
+}
+
+extension WindowID {
+    static func + (window: WindowID, count: Int) -> WindowID { WindowID(window.rawValue + UInt32(count)) }
+
+    /// It stops at zero, which stands for no window.
+    static func - (window: WindowID, count: Int) -> WindowID {
+        WindowID(UInt32(clamping: Int(window.rawValue) - count))
+    }
+
+    /// All later windows.
+    var following: some Sequence<WindowID> { sequence(first: next) { $0.next } }
+
+    /// Empty if `last` is an earlier window.
+    func through(_ last: WindowID) -> [WindowID] {
+        stride(from: rawValue, through: last.rawValue, by: 1).map { WindowID($0) }
+    }
 }

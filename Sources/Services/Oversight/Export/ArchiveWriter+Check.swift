@@ -5,10 +5,10 @@ import SuanpanWire
 
 extension ArchiveWriter {
     private struct Comparison: Decodable {
-        var window: UInt32
+        var window: WindowID
         var outcomes: Int
         /// The participants whose sums or counts are not those of the report.
-        var differing: [UInt32]
+        var differing: [ParticipantID]
         /// Whether this window may have corrections, and the net positions of all such windows add up.
         var isCorrected: Bool
     }
@@ -23,9 +23,9 @@ extension ArchiveWriter {
     /// - Precondition: all outcomes of these windows are written.
     @discardableResult
     package func check(
-        _ reports: [[SettlementRow]?], state: NetworkState, togetherThrough corrected: UInt32 = 0
-    ) async throws -> [(window: UInt32, outcomes: Int)] {
-        let (windows, staging) = (Array(zip((checked + 1)..., reports)), try Staging(in: folder))
+        _ reports: [[SettlementRow]?], state: NetworkState, togetherThrough corrected: WindowID = .zero
+    ) async throws -> [(window: WindowID, outcomes: Int)] {
+        let (windows, staging) = (Array(zip(checked.following, reports)), try Staging(in: folder))
         // After a crash, a window may have its manifest already.
         let lost = windows.filter { $1 == nil && folder.status(ArchiveFolder.manifest($0)) == nil }.map(\.0)
         for window in lost { try await addGap(window...window, "the cluster no longer kept the closed report") }
@@ -43,13 +43,13 @@ extension ArchiveWriter {
             let participants = "\(one.differing.count.counted("participant")), such as \(first)"
             try await addGap(one.window...one.window, "the sums differ from the closed report for \(participants)")
         }
-        try await store(checked: checked + UInt32(reports.count))
+        try await store(checked: checked + reports.count)
         return found.filter { $0.differing.isEmpty || $0.isCorrected }.map { ($0.window, $0.outcomes) }
     }
 
     /// Stages the tables of the windows, and adds up what their parts really contain.
     private func compare(
-        _ reports: [(window: UInt32, rows: [SettlementRow])], togetherThrough corrected: UInt32,
+        _ reports: [(window: WindowID, rows: [SettlementRow])], togetherThrough corrected: WindowID,
         _ state: NetworkState, _ staging: Staging
     ) async throws -> [Comparison] {
         guard !reports.isEmpty else { return [] }
@@ -105,7 +105,7 @@ extension ArchiveWriter {
         }
     }
 
-    func parts(of window: UInt32) throws -> [String] {
+    func parts(of window: WindowID) throws -> [String] {
         let parts = ArchiveFolder.parts(window)
         return try folder.names(in: parts).filter { $0.hasSuffix(".parquet") }.map { "\(parts)/\($0)" }
     }

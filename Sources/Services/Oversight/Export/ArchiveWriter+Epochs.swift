@@ -6,18 +6,18 @@ import SuanpanWire
 extension ArchiveWriter {
     private struct LostPart: Decodable {
         var path: String
-        var window: UInt32
-        var shard: UInt16
+        var window: WindowID
+        var shard: ShardID
         /// Its outcomes, and how many of them are lost.
         var outcomes, lost: Int
     }
 
     /// Whether a window that was complete has another report now.
-    package func hasChanged(_ window: UInt32, report: [SettlementRow]) -> Bool {
+    package func hasChanged(_ window: WindowID, report: [SettlementRow]) -> Bool {
         manifest(of: window).map { $0.report != report.digest } ?? false
     }
 
-    private func manifest(of window: UInt32) -> Manifest? {
+    private func manifest(of window: WindowID) -> Manifest? {
         try? folder.load(Manifest.self, from: ArchiveFolder.manifest(window))
     }
 
@@ -30,14 +30,14 @@ extension ArchiveWriter {
     ///   - changed: the first window that may get another report, or more outcomes.
     /// - Returns: the number of lost outcomes.
     /// - Precondition: neither `write` nor `check` runs.
-    package func enter(_ next: FeedCursor, lostAfter: [ShardID: WallTime], changed: UInt32) async throws -> Int {
+    package func enter(_ next: FeedCursor, lostAfter: [ShardID: WallTime], changed: WindowID) async throws -> Int {
         let epoch = (1...next.shardCount).map { next.epoch(of: ShardID(UInt16($0))) }.max() ?? .zero
-        let (aside, staging) = (ArchiveFolder.lost(in: epoch.rawValue), try Staging(in: folder))
+        let (aside, staging) = (ArchiveFolder.lost(in: epoch), try Staging(in: folder))
         let parts = try await lostParts(from: next, after: lostAfter)
-        var first = max(1, min(changed, parts.map(\.window).min() ?? .max, checked + 1))
+        var first = max(WindowID(1), min(changed, parts.map(\.window).min() ?? changed, checked.next))
         first = manifest(of: first)?.togetherFrom ?? first
         try await store(checked: first - 1)
-        for (window, tables) in try folder.numbered(in: "windows") where window >= first {
+        for (window, tables) in try folder.numbered(WindowID.self, in: "windows") where window >= first {
             let target = "\(aside)/window=\(window)"
             // Only a repetition finds it, and the first try has the older files.
             if folder.status(target) != nil {
@@ -55,7 +55,7 @@ extension ArchiveWriter {
                 continue
             }
             let rows = "FROM read_parquet(\(DuckDB.literal(folder[part.path])), hive_partitioning = false) WHERE"
-            let isLost = "epoch_us(time) > \(lostAfter[ShardID(part.shard)]!.rawValue)"
+            let isLost = "epoch_us(time) > \(lostAfter[part.shard]!.rawValue)"
             let copies =
                 staging.copy("\(rows) \(isLost)", to: "lost-\(number)")
                 + staging.copy("\(rows) NOT \(isLost)", to: "kept-\(number)")
@@ -70,7 +70,7 @@ extension ArchiveWriter {
     /// The parts with lost outcomes. They begin at the new cursor or later, or are of the last batch before it.
     private func lostParts(from next: FeedCursor, after times: [ShardID: WallTime]) async throws -> [LostPart] {
         var all: [ShardID: [(first: Ordinal, path: String)]] = [:]
-        for (_, parts) in try folder.numbered(in: "payments") {
+        for (_, parts) in try folder.numbered(WindowID.self, in: "payments") {
             for name in try folder.names(in: parts) {
                 if let part = Self.part(named: name) {
                     all[part.shard, default: []].append((part.first, "\(parts)/\(name)"))

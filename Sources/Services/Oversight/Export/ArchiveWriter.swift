@@ -3,6 +3,7 @@ import NIOPosix
 import SuanpanArchiveRows
 import SuanpanClearingModel
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanText
 import SuanpanWire
 import Synchronization
@@ -14,14 +15,14 @@ package final class ArchiveWriter: Sendable {
     let folder: ArchiveFolder
     let duckDB: DuckDB
     private let lock: Int32
-    private let state: Mutex<(cursor: FeedCursor, checked: UInt32, gaps: [Gap])>
+    private let state: Mutex<(cursor: FeedCursor, checked: WindowID, gaps: [Gap])>
     /// Orders the writes of `cursor` and `gaps`. Tasks must not wait for a sync, so it is not the lock of `state`.
     private let storing = Mutex(())
 
     /// All outcomes before it are in parts.
     package var cursor: FeedCursor { state.withLock { $0.cursor } }
     /// Each window up to this one has a manifest or a gap.
-    package var checked: UInt32 { state.withLock { $0.checked } }
+    package var checked: WindowID { state.withLock { $0.checked } }
     package var gaps: [Gap] { state.withLock { $0.gaps } }
 
     /// DuckDB needs memory for each part that it writes at the same time.
@@ -36,10 +37,10 @@ package final class ArchiveWriter: Sendable {
         (self.folder, self.duckDB) = (folder, duckDB)
         lock = open(folder["lock"], O_RDWR | O_CREAT | O_CLOEXEC, 0o666)
         let code = errno
-        state = Mutex((start, 0, []))
+        state = Mutex((start, .zero, []))
         guard lock >= 0 else { throw folder.failure("create", "lock", code) }
         guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
-            throw OversightError.invalid("another exporter writes to \(path): stop it, or give another --archive")
+            throw Failure(.archive, "another exporter writes to \(path): stop it, or give another --archive")
         }
         try? folder.remove("staging")
         guard let progress = try folder.load(ExportProgress.self, from: "cursor") else {
@@ -47,7 +48,7 @@ package final class ArchiveWriter: Sendable {
             return
         }
         guard let stored = FeedCursor(progress.cursor), stored.cluster == start.cluster else {
-            throw OversightError.invalid("\(path) has the archive of another cluster: move it, or give --archive")
+            throw Failure(.archive, "\(path) has the archive of another cluster: move it, or give --archive")
         }
         let gaps = try folder.load([Gap].self, from: "gaps") ?? []
         state.withLock { $0 = (stored, progress.checked, gaps) }
@@ -62,10 +63,10 @@ package final class ArchiveWriter: Sendable {
 
     private func create() async throws {
         guard try folder.names(in: "payments").isEmpty else {
-            throw OversightError.invalid("\(folder["cursor"]) is missing: restore it, or give another --archive")
+            throw Failure(.archive, "\(folder["cursor"]) is missing: restore it, or give another --archive")
         }
         let staging = try Staging(in: folder)
-        var queries = Columns.tables.mapValues { Self.rows($0.reading("/dev/null"), of: 0) }
+        var queries = Columns.tables.mapValues { Self.rows($0.reading("/dev/null"), of: .zero) }
         queries["outcomes"] = Columns.outcomes.reading("/dev/null")
         _ = try await duckDB.run(Staging.settings + queries.map { staging.copy($1, to: $0) }.joined())
         try await publish(queries.keys.map { ("\(staging.path)/\($0)", "schema/\($0).parquet") }, from: staging)
@@ -74,7 +75,7 @@ package final class ArchiveWriter: Sendable {
 
     /// A crash came between these parts and their cursor. The feed sends their outcomes again.
     private func removeUnconfirmedParts() throws {
-        for (window, parts) in try folder.numbered(in: "payments") where window > checked {
+        for (window, parts) in try folder.numbered(WindowID.self, in: "payments") where window > checked {
             for name in try folder.names(in: parts) {
                 guard let part = Self.part(named: name), part.first >= cursor[part.shard] else { continue }
                 try folder.remove("\(parts)/\(name)")
@@ -92,7 +93,7 @@ package final class ArchiveWriter: Sendable {
 
     /// Writes a part for each shard and window, usually all with one process. Then it stores the cursor.
     package func write(_ batch: OutcomeBatch) async throws {
-        let (start, next) = (cursor, checked + 1)
+        let (start, next) = (cursor, checked.next)
         var windows = batch.rows.keys.sorted()[...]
         for window in windows where window < next { try await addGap(window...window, "outcomes came after its check") }
         if let last = batch.expiredThrough {
@@ -105,7 +106,7 @@ package final class ArchiveWriter: Sendable {
             try await duckDB.run(["-csv", "-c", Staging.settings + sql], input: some.flatMap { batch.rows[$0]! }) { _ in
             }
             let moves = try staging.parts(in: "parts").map { window, shard, path in
-                (path, "\(ArchiveFolder.parts(window))/shard-\(shard)-\(start[ShardID(shard)]).parquet")
+                (path, "\(ArchiveFolder.parts(window))/shard-\(shard)-\(start[shard]).parquet")
             }
             try await publish(moves, from: staging)
         }
@@ -113,16 +114,18 @@ package final class ArchiveWriter: Sendable {
     }
 
     /// A query with the column that all tables begin with.
-    static func rows(_ query: String, of window: UInt32) -> String {
+    static func rows(_ query: String, of window: WindowID) -> String {
         "SELECT \(window)::BIGINT AS settlement_window, * FROM (\(query))"
     }
 
-    func addGap(_ windows: ClosedRange<UInt32>, _ reason: String) async throws {
-        state.withLock { state in for window in windows { state.gaps.add(window, reason) } }
+    func addGap(_ windows: ClosedRange<WindowID>, _ reason: String) async throws {
+        state.withLock { state in
+            for window in windows.lowerBound.through(windows.upperBound) { state.gaps.add(window, reason) }
+        }
         try await onThread { [self] in try storing.withLock { _ in try folder.store(gaps, as: "gaps") } }
     }
 
-    func store(cursor: FeedCursor? = nil, checked: UInt32? = nil) async throws {
+    func store(cursor: FeedCursor? = nil, checked: WindowID? = nil) async throws {
         try await onThread { [self] in
             try storing.withLock { _ in
                 let (cursor, checked) = (cursor ?? self.cursor, checked ?? self.checked)

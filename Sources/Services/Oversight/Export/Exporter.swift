@@ -2,6 +2,7 @@ import SuanpanArchiveRows
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanWire
 import Synchronization
 
@@ -22,7 +23,7 @@ package final class Exporter: Sendable {
     package enum Event: Sendable {
         /// `lag` is the time from the decision of the oldest outcome until it was durable.
         case written(outcomes: Int, lag: Duration)
-        case complete(window: UInt32, outcomes: Int)
+        case complete(window: WindowID, outcomes: Int)
         case gap(Gap)
         /// The cluster was recovered from a disaster, and has lost so many outcomes of the archive.
         case lost(outcomes: Int)
@@ -47,7 +48,7 @@ package final class Exporter: Sendable {
     /// A batch of this size is written at once: about 60 MB. At twice the size, the feed waits.
     private static let batchSize = 250_000
     private static let longestWait = Duration.seconds(60)
-    private static let windowsOfOneCheck: UInt32 = 128
+    private static let windowsOfOneCheck = 128
 
     private let client: SuanpanClient
     private let writer: ArchiveWriter
@@ -76,7 +77,8 @@ package final class Exporter: Sendable {
             } catch let news as NewEpoch {
                 do {
                     let changed = try await firstChangedWindow()
-                    let isNew = client.clearingShards.allSatisfy { writer.cursor[$0] == .zero } && writer.checked == 0
+                    let isNew =
+                        client.clearingShards.allSatisfy { writer.cursor[$0] == .zero } && writer.checked == .zero
                     let count = try await writer.enter(news.cursor, lostAfter: news.lostAfter, changed: changed)
                     if !isNew { emit(.lost(outcomes: count)) }
                 } catch let error as ClientError where goal == nil {
@@ -98,7 +100,7 @@ package final class Exporter: Sendable {
                 let problem =
                     "shard \(refusal.shard) lacks payments that the archive has. If its nodes were started from old "
                     + "copies of their disks, run 'suanpan cluster recover --copied-back'"
-                guard waits else { throw OversightError.invalid(problem) }
+                guard waits else { throw Failure(.archive, problem) }
                 if attempt % 60 == 0 { emit(.waiting(problem)) }
             }
             try await Task.sleep(for: .seconds(1))
@@ -130,7 +132,7 @@ package final class Exporter: Sendable {
                 shared.batch.append(events.events)
                 shared.batch.cursor[shard] = events.cursor[shard]
                 guard let expiredThrough else { return }
-                shared.batch.expiredThrough = max(shared.batch.expiredThrough ?? 0, expiredThrough)
+                shared.batch.expiredThrough = max(shared.batch.expiredThrough ?? .zero, expiredThrough)
             }
             while shared.withLock({ $0.batch.count >= 2 * Self.batchSize }) { try await pause() }
         }
@@ -164,44 +166,46 @@ package final class Exporter: Sendable {
     }
 
     private func check(until goal: Goal?) async throws {
-        var (last, end): (UInt32?, FeedCursor?)
-        if case .window(let window) = goal { last = window.rawValue }
+        var (last, end): (WindowID?, FeedCursor?)
+        if case .window(let window) = goal { last = window }
         // The last window that may have corrections of a loss. `nil` = the cluster has not replied yet.
-        var corrected: UInt32?
+        var corrected: WindowID?
         var failures = 0
         // The reports are fetched early, because the cluster may forget them before the feed has caught up.
         var closed: [(reports: [[SettlementRow]?], end: FeedCursor)] = []
         var hint = Optional(ContinuousClock.now + .seconds(10))
-        while corrected == nil || writer.checked < last ?? .max || end.map({ !covers(writer.cursor, $0) }) ?? false {
+        while corrected == nil || writer.checked < last ?? WindowID(.max)
+            || end.map({ !covers(writer.cursor, $0) }) ?? false
+        {
             do {
                 if corrected == nil {
-                    let open = try await client.windows().open.rawValue
-                    var (ends, through) = (writer.cursor, UInt32(0))
+                    let open = try await client.windows().open
+                    var (ends, through) = (writer.cursor, WindowID.zero)
                     for shard in client.clearingShards {
                         let status = try await client.report(of: shard, window: .zero)
                         ends.set(shard, to: last == nil ? status.next : .zero, in: status.epoch)
-                        through = max(through, status.epochWindow.rawValue)
+                        through = max(through, status.epochWindow)
                     }
                     let isHeld = writer.checked < through && through >= open
-                    if isHeld, writer.checked + 1 < open {
+                    if isHeld, writer.checked.next < open {
                         emit(.waiting("after a loss, the windows up to \(through) are checked together: cut it off"))
                     }
                     switch goal {
-                    case .present: (last, end) = (isHeld ? 0 : open - 1, ends)
-                    case .window(let window): (last, end) = (window.rawValue, ends)
+                    case .present: (last, end) = (isHeld ? .zero : open - 1, ends)
+                    case .window(let window): (last, end) = (window, ends)
                     case nil: break
                     }
                     corrected = through
                 }
-                let together = writer.checked < corrected! ? corrected! : 0
-                let known = writer.checked + UInt32(closed.reduce(0) { $0 + $1.reports.count })
+                let together = writer.checked < corrected! ? corrected! : .zero
+                let known = writer.checked + closed.reduce(0) { $0 + $1.reports.count }
                 let (reports, reportsEnd) = try await reports(
-                    after: known, through: last.map { $0 > writer.checked ? max($0, together) : $0 } ?? .max)
+                    after: known, through: last.map { $0 > writer.checked ? max($0, together) : $0 } ?? WindowID(.max))
                 if !reports.isEmpty { closed.append((reports, reportsEnd)) }
                 let ready = closed.prefix { covers(writer.cursor, $0.end) }
                 shared.withLock { [wanted = closed.dropFirst(ready.count).first?.end ?? end] in $0.wanted = wanted }
                 let windows = ready.flatMap(\.reports)
-                if !windows.isEmpty, writer.checked + UInt32(windows.count) >= together {
+                if !windows.isEmpty, writer.checked + windows.count >= together {
                     let state = try await networkState()
                     let complete = try await writer.check(windows, state: state, togetherThrough: together)
                     closed.removeFirst(ready.count)
@@ -209,10 +213,10 @@ package final class Exporter: Sendable {
                     for (window, outcomes) in complete { emit(.complete(window: window, outcomes: outcomes)) }
                 }
                 failures = 0
-                if let last, known < max(last, last > 0 ? together : 0), reports.isEmpty,
+                if let last, known < max(last, last > .zero ? together : .zero), reports.isEmpty,
                     hint.map({ $0 < .now }) == true
                 {
-                    emit(.waiting("window \(known + 1) is not closed: see 'suanpan window'"))
+                    emit(.waiting("window \(known.next) is not closed: see 'suanpan window'"))
                     hint = nil
                 }
             } catch let error as ClientError {
@@ -240,23 +244,24 @@ package final class Exporter: Sendable {
     // MARK: - Requests
 
     /// It waits for a cluster that is down. `check` reports that, and decides whether the export ends.
-    private func openWindow() async throws -> UInt32 {
+    private func openWindow() async throws -> WindowID {
         while true {
-            if let windows = try? await client.windows() { return windows.open.rawValue }
+            if let windows = try? await client.windows() { return windows.open }
             try await Task.sleep(for: .milliseconds(250))
         }
     }
 
     /// The reports of the next windows that all shards have closed. `nil` = a shard has forgotten it. None of
     /// their outcomes is behind the cursor.
-    private func reports(after known: UInt32, through last: UInt32) async throws -> ([[SettlementRow]?], FeedCursor) {
-        let last = min(last, try await client.windows().open.rawValue - 1, known + Self.windowsOfOneCheck)
+    private func reports(after known: WindowID, through last: WindowID) async throws -> ([[SettlementRow]?], FeedCursor)
+    {
+        let last = min(last, try await client.windows().open - 1, known + Self.windowsOfOneCheck)
         var reports: [[SettlementRow]?] = []
         var end = FeedCursor.start(of: client.topology)
-        for window in stride(from: known + 1, through: last, by: 1) {
+        for window in known.next.through(last) {
             var rows: [SettlementRow]? = []
             for shard in client.clearingShards {
-                let report = try await client.report(of: shard, window: WindowID(window))
+                let report = try await client.report(of: shard, window: window)
                 if report.result == .notClosed { return (reports, end) }
                 end.set(shard, to: report.next, in: report.epoch)
                 if report.result == .found { rows? += report.rows } else { rows = nil }
@@ -267,14 +272,14 @@ package final class Exporter: Sendable {
     }
 
     /// The first window that is open again in a new epoch, or has another report.
-    private func firstChangedWindow() async throws -> UInt32 {
-        var first = writer.checked + 1
+    private func firstChangedWindow() async throws -> WindowID {
+        var first = writer.checked.next
         for shard in client.clearingShards {
             let status = try await client.report(of: shard, window: .zero)
-            first = min(first, status.epochWindow.rawValue, status.closed.rawValue + 1)
+            first = min(first, status.epochWindow, status.closed.next)
         }
-        let known = first - min(first, UInt32(Limits.windowsAfterLoss) + 1)
-        let changed = zip((known + 1)..., try await reports(after: known, through: max(first, 1) - 1).0).first {
+        let known = first - (Int(Limits.windowsAfterLoss) + 1)
+        let changed = zip(known.following, try await reports(after: known, through: first - 1).0).first {
             window, rows in
             rows.map { writer.hasChanged(window, report: $0) } ?? false
         }

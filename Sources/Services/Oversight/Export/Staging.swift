@@ -1,3 +1,5 @@
+import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanText
 
 /// A folder in which DuckDB writes files before they enter the archive. It is removed with this object.
@@ -38,12 +40,12 @@ final class Staging: Sendable {
     }
 
     /// The files that DuckDB has written as `settlement_window=7/shard=3/NAME`.
-    func parts(in name: String) throws -> [(window: UInt32, shard: UInt16, path: String)] {
-        try folder.numbered(in: "\(path)/\(name)").flatMap { window, shards in
-            try folder.numbered(in: shards).map { shard, part in
+    func parts(in name: String) throws -> [(window: WindowID, shard: ShardID, path: String)] {
+        try folder.numbered(WindowID.self, in: "\(path)/\(name)").flatMap { window, shards in
+            try folder.numbered(ShardID.self, in: shards).map { shard, part in
                 let files = try folder.names(in: part)
-                guard files.count == 1 else { throw OversightError.duckDB("\(part) has \(files.count) files, not 1") }
-                return (window, UInt16(shard), "\(part)/\(files[0])")
+                guard files.count == 1 else { throw Failure.duckDB("\(part) has \(files.count) files, not 1") }
+                return (window, shard, "\(part)/\(files[0])")
             }
         }
     }

@@ -13,7 +13,7 @@ package struct Declarations: Sendable {
     }
 
     private struct Key: Hashable {
-        let participant: UInt32
+        let participant: ParticipantID
         let day: BusinessDay
     }
 
@@ -23,11 +23,11 @@ package struct Declarations: Sendable {
     package private(set) var errors: [LineError] = []
     /// In minor units. `nil` = two lines differ, so neither counts.
     private var owed: [Key: (amount: UInt64?, origin: String)] = [:]
-    private let currencies: [UInt32: String]
+    private let currencies: [ParticipantID: String]
 
     init(in archive: Archive) async throws {
         struct Institution: Decodable {
-            let id: UInt32
+            let id: ParticipantID
             let currency: String
         }
         let institutions: [Institution] = try await archive.query(
@@ -72,7 +72,9 @@ package struct Declarations: Sendable {
     ) throws(FileError) {
         func text(_ name: String) -> String { row[header[name] ?? 0].text }
         func wrong(_ name: String, _ reason: String) -> FileError { row[header[name] ?? 0].error(reason, name: name) }
-        guard let participant = UInt32(text("participant")), let letters = currencies[participant] else {
+        guard let participant = UInt32(text("participant")).map({ ParticipantID($0) }),
+            let letters = currencies[participant]
+        else {
             throw wrong("participant", "the archive has no payment institution with this id")
         }
         guard let day = BusinessDay(compactText: text("day").filter { $0 != "-" }) else {

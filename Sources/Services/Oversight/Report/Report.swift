@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanEmbedded
 import SuanpanText
 
@@ -45,7 +46,7 @@ package struct Report: Sendable {
             let head = sql.split(separator: "\n").prefix { $0.hasPrefix("-- ") }.map { String($0.dropFirst(3)) }
             var errors: [FileError] = []
             let table = CSVTable(try await archive.csv(tables + sql), errors: &errors)
-            if let error = errors.first { throw OversightError.duckDB("the result of \(name).sql, \(error)") }
+            if let error = errors.first { throw Failure.duckDB("the result of \(name).sql, \(error)") }
             sections.append(
                 Section(
                     name: name, title: head[0], note: head.dropFirst().joined(separator: " "),
@@ -66,7 +67,7 @@ package struct Report: Sendable {
             LIMIT 1
             """
         guard try await archive.query(sql, as: [String: Int].self).isEmpty else { return [] }
-        let next = (archive.completeWindows.last?.rawValue ?? 0) + 1
+        let next = (archive.completeWindows.last ?? .zero).next
         return [Gap(first: next, last: next, reason: "no complete window has a payment of day \(day.compactText) yet")]
     }
 

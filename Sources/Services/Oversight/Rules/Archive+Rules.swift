@@ -1,3 +1,4 @@
+import SuanpanCommandSupport
 import SuanpanText
 
 extension Archive {
@@ -71,8 +72,8 @@ extension Archive {
         var output: [UInt8] = []
         do {
             try await run(sql, arguments: ["-json", "-cmd", "SET errors_as_json = true"]) { output += $0 }
-        } catch OversightError.duckDB(let message) {
-            throw RuleError(duckDB: message, in: rule)
+        } catch let failure as Failure where failure.code == .query {
+            throw RuleError(duckDB: String(failure.message.trimmingPrefix(Failure.duckDBPrefix)), in: rule)
         }
         return output
     }

@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanText
 
 /// A labelled data set, as payments of a cluster. docs/reference/rules.md describes its file.
@@ -75,7 +76,8 @@ package struct Replay: Sendable {
             let batch = Array(payments[start...].prefix(Limits.maximumRecords))
             for completion in try await client.submit(batch, within: .seconds(60)) {
                 guard case .decided(let decision) = completion.result, let outcome = decision.outcome else {
-                    throw OversightError.invalid(
+                    throw Failure(
+                        .unavailable,
                         "payment \(completion.id) has no outcome: replay the file in a new cluster")
                 }
                 counts["\(outcome)", default: 0] += 1

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import SuanpanCommandSupport
 import SuanpanEmbedded
 import Subprocess
 import SystemPackage
@@ -33,7 +34,7 @@ package struct Spark: Sendable {
         // Spark takes long to start, so one process runs all rules. It ends at a broken one, and the next one goes on.
         while case let open = rules.filter({ results[$0.name] == nil }), !open.isEmpty {
             let (lines, error) = try await execute(views + open.map(Self.statements).joined())
-            guard lines.contains("ready") else { throw OversightError.invalid("Spark has failed: \(error)") }
+            guard lines.contains("ready") else { throw Failure(.query, "Spark has failed: \(error)") }
             let lists = lines.filter { $0.hasPrefix("alerts ") }.map { $0.utf8.dropFirst("alerts ".count) }
             for (rule, list) in zip(open, lists) {
                 results[rule.name] = Result { try [Alert](json: list) }.mapError { RuleError(reason: "\($0)") }
@@ -70,7 +71,7 @@ package struct Spark: Sendable {
     private func execute(_ script: String) async throws -> (lines: [Substring], error: String) {
         let program = Executable.name("spark-sql")
         guard (try? await program.resolveExecutablePath(in: .inherit)) != nil else {
-            throw OversightError.invalid("no 'spark-sql' on the PATH: install Java 17, and run 'pip install pyspark'")
+            throw Failure(.query, "no 'spark-sql' on the PATH: install Java 17, and run 'pip install pyspark'")
         }
         // Spark leaves files in its working directory.
         let work = ArchiveFolder(FileManager.default.temporaryDirectory.path + "/suanpan-spark-\(UUID())")

@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanEmbedded
 import SuanpanText
 
@@ -104,17 +105,19 @@ package struct Trace: Encodable, Sendable {
         let source = "SELECT *, amount AS part FROM payments WHERE \(conditions.joined(separator: " OR "))"
         let found: [Step] = try await archive.query(Self.select(from: source, hop: 0, stolen: []))
         for id in ids where !found.contains(where: { $0.id == "\(id)" }) {
-            throw OversightError.invalid(
+            throw Failure(
+                .notFound,
                 "no complete window of the archive has an accepted payment \(id): see 'suanpan payment \(id)', or cut "
                     + "off its window and export it")
         }
         guard let currency = found.first?.currency, found.allSatisfy({ $0.currency == currency }) else {
-            throw OversightError.invalid("the payments have different currencies: trace each currency by itself")
+            throw Failure(.notAllowed, "the payments have different currencies: trace each currency by itself")
         }
         var paid: [Place: String] = [:]
         for step in found {
             if step.debtorAccount != .none, let earlier = paid[step.payer] {
-                throw OversightError.invalid(
+                throw Failure(
+                    .notAllowed,
                     "\(step.id) leaves the account that \(earlier) has paid, so its money would count twice: "
                         + "leave it out")
             }

@@ -274,12 +274,12 @@ extension SimulatedClient {
     /// Once a window is settled, the operator ends the defaults that it has caused.
     private func observed(_ reply: WindowReply, in world: World) {
         world.checker.observed(reply)
-        let (old, new) = (agent!.settled.rawValue, reply.windows.settled.rawValue)
+        let (old, new) = (agent!.settled, reply.windows.settled)
         guard new > old else { return }
         agent!.settled = reply.windows.settled
-        for participant in agent!.bank.bookings.filter({ (old + 1...new).contains($0.window) }).flatMap(\.inDefault) {
+        for participant in agent!.bank.bookings.filter({ (old.next...new).contains($0.window) }).flatMap(\.inDefault) {
             world.trace.add(.notice, at: world.now, node: 0, 0, "participant \(participant) has defaulted")
-            world.simulatedOperator.changes.append(.defaulted(ParticipantID(participant), false))
+            world.simulatedOperator.changes.append(.defaulted(participant, false))
         }
     }
 }

@@ -110,7 +110,7 @@ extension World {
             let sponsored = parameters.indirect.direct == owner ? [parameters.indirect] : []
             checker.account(
                 of: [owner] + sponsored, has: bank.money(of: owner), underWay: underWay,
-                settled: WindowID(bank.bookings.last?.window ?? 0))
+                settled: bank.lastWindow)
         }
     }
 }

@@ -52,7 +52,7 @@ struct SimulatedDepositors {
             return
         } else if mayDefault, random.oneIn(400 / parameters.cashPace) {
             // About every four seconds, at any pace.
-            bank.behaviour.short = [owner.rawValue]
+            bank.behaviour.short = [owner]
         } else if isWithdrawal, (1...1_000_000).contains(bank.money(of: owner)), random.oneIn(2) {
             // Some want everything, although they may need it for windows that are not settled.
             amount = UInt64(bank.money(of: owner))

@@ -1,0 +1,140 @@
+import Glibc
+import Logging
+import ServiceLifecycle
+import SuanpanCommandSupport
+import SuanpanConfiguration
+import SuanpanFX
+import SuanpanFiles
+import SuanpanGateway
+import SuanpanGatewayStore
+import SuanpanHTTP
+import SuanpanISO20022
+import SuanpanService
+import SuanpanWorkspace
+
+/// Assembles a gateway from the files of a workspace, and runs it.
+package struct GatewayProcess: Sendable {
+    private let workspace: Workspace
+    private let number: Int
+    private let host, adminHost: String
+    /// By default, the ports that the cluster has reserved for this gateway.
+    package var port, adminPort: Int?
+    /// Overrides the store of `gateway.yaml`.
+    package var store: String?
+    /// The folder with ISO's XSD files.
+    package var schemas: String?
+    /// Whether a supervisor has chosen the options, so that no error should tell the user to change them.
+    package var isSupervised = false
+
+    package init(_ workspace: Workspace, number: Int, host: String, adminHost: String) {
+        self.workspace = workspace
+        self.number = number
+        self.host = host
+        self.adminHost = adminHost
+    }
+
+    /// Serves until a graceful shutdown.
+    ///
+    /// - Parameter ready: gets the gateway's address when it listens.
+    package func run(ready: @escaping @Sendable (String) -> Void) async throws {
+        // A gateway's own machine has no cluster.json.
+        guard FileStore.exists(workspace.topologyFile) else { throw Failure.noCluster(workspace: workspace.root) }
+        if try workspace.gatewayFile().participants.isEmpty {
+            try await cancelWhenGracefulShutdown { try await awaitParticipant() }
+        }
+        let file = try workspace.gatewayFile()
+        try await file.withLog { log in
+            var log = log
+            log[metadataKey: "gateway"] = "\(number)"
+            try await serve(file, log: log, ready: ready)
+        }
+    }
+
+    /// Without a participant, the gateway has no certificate for the nodes, and nobody can call it. It is healthy all the
+    /// same: a new cluster is installed before it has participants.
+    private func awaitParticipant() async throws {
+        Terminal.note(
+            "\(workspace.gatewayPath) has no participant. Waiting until 'suanpan gateway add PARTICIPANT' adds one")
+        let pages: [String: @Sendable () -> HTTPResponse] = [
+            "GET /healthz": { HTTPResponse("no participant yet\n") }, "GET /metrics": { HTTPResponse("") },
+        ]
+        let participants = GatewayParticipants(workspace)
+        try await AdminServer.serve(pages, address: adminHost, port: ports().admin) { _ in
+            while participants.now.isEmpty { try await Task.sleep(for: .milliseconds(100)) }
+        }
+    }
+
+    private func serve(_ file: GatewayFile, log: Logger, ready: @escaping @Sendable (String) -> Void) async throws {
+        let topology = try TopologyFile.topology(path: workspace.topologyFile)
+        var roster = GatewayRoster(workspace, topology)
+        let members = try roster.members(of: file)
+        guard let reader = members.min(by: { $0.key < $1.key })?.value.client else {
+            throw Failure.configuration(
+                "\(workspace.gatewayPath) has no participant: 'suanpan gateway add PARTICIPANT' adds one"
+            )
+        }
+        _ = try Access.identity(Certificates.gatewayServer, workspace)
+        let lock = try await GatewayLock(workspace, number: number)
+        let ports = try ports()
+        let (location, inbox) = (store ?? file.store ?? workspace.messageDirectory, workspace.inbox(ofGateway: number))
+        let exchange = file.exchange.map {
+            let rates = RateFile(path: workspace.path($0.rates)) { log.write(.ratesKept, ["error": "\($0)"]) }
+            return ExchangeSettings(participants: $0.participants, rates: rates, file: workspace.path($0.file))
+        }
+        let gateway = try await onThread {
+            Gateway(
+                members: members, reader: reader, key: try workspace.accountKey(),
+                messages: try MessageStore(location: location), inbox: try Inbox(path: inbox, topology: topology),
+                schemas: try schemas.map(Schemas.init(folder:)), exchange: exchange, cardNetworks: file.cardNetworks,
+                log: log)
+        }
+        let server = GatewayServer(
+            gateway: gateway, host: host, port: ports.https, adminHost: adminHost, adminPort: ports.admin,
+            credentials: { try workspace.credentials(Certificates.gatewayServer, of: "gateway-\(number)") },
+            cluster: topology.cluster, log: log)
+        let (listening, sink) = AsyncStream.makeStream(of: Int.self)
+        try await withThrowingTaskGroup { [roster] group in
+            group.addTask {
+                for await port in listening {
+                    var roster = roster
+                    try await roster.follow(
+                        for: gateway, at: file.address(port: port), lock: lock, log: log, ready: ready)
+                }
+            }
+            defer { group.cancelAll() }
+            try await server.run { port, _ in sink.yield(port) }
+        }
+    }
+
+    /// Throws an error if one of them is in use.
+    private func ports() throws -> (https: Int, admin: Int) {
+        let kept =
+            try port == nil && workspace.hasCluster ? workspace.state().gateways.dropFirst(number - 1).first : nil
+        let https = port ?? Int(kept?.port ?? PortBlock.firstBase)
+        let admin = adminPort ?? kept.map { Int($0.admin) } ?? (https == 0 ? 0 : https + 10)
+        for (address, port, flag) in [(host, https, "--port"), (adminHost, admin, "--admin-port")] {
+            let code = address.contains(":") ? 0 : PortProbe.blocker(address, UInt16(port))
+            guard code != 0 else { continue }
+            let remedy =
+                isSupervised
+                ? "'ss -ltnp sport = :\(port)' shows the process, and 'cluster up --ports BASE' takes other ports"
+                : "give another \(code == EADDRNOTAVAIL ? flag.replacing("port", with: "host") : flag)"
+            throw Failure.configuration(
+                "gateway \(number) cannot listen on \(address):\(port): \(String(cString: strerror(code))): \(remedy)")
+        }
+        return (https, admin)
+    }
+}
+
+extension GatewayFile {
+    func address(port: Int) -> String { "https://\(hosts[0].contains(":") ? "[\(hosts[0])]" : hosts[0]):\(port)" }
+
+    /// Runs `body` with a log on standard error, in the format that this file names.
+    func withLog(_ body: (Logger) async throws -> Void) async rethrows {
+        var options = LogSink.Options()
+        options.format = logFormat
+        let sink = LogSink(descriptor: STDERR_FILENO, options: options)
+        defer { sink.flush() }
+        try await body(Logger(label: "suanpan") { _ in AsyncLogHandler(sink: sink) })
+    }
+}
