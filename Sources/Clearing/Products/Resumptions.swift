@@ -26,10 +26,12 @@ extension SuanpanClient {
         case .decided(let decision) where decision.outcome == .noted: return
         case .decided(let decision) where decision.outcome == .notFailed || decision.outcome == .dayNotOpen:
             throw ResumptionRefusal.notFailed
-        case .decided, .expired:
+        case .decided:
             // An earlier try may have come in time. Then this one only repeats it.
             if try await payment(next.id) == nil { throw ResumptionRefusal.dayOver }
         case .conflict: throw ResumptionRefusal.replaced(by: try await successor(of: failed))
+        // A forgotten note may have named a payment that was accepted.
+        case .expired: if try await payment(next.id) == nil { throw ClientError.outcomeUnknown(.expired) }
         case .refused(let code): throw ClientError.refused(Refusal(code))
         case .unknown: throw ClientError.outcomeUnknown(.noReply(""))
         }

@@ -1,7 +1,6 @@
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanConfiguration
-import SuanpanFaults
 
 extension TopologyPlan {
     /// The shape of a new cluster, as the user gives it in flags: `cluster up --nodes 6 --shards 12 --replicas 3

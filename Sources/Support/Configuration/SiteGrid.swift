@@ -47,27 +47,3 @@ package struct SiteGrid: Hashable, Sendable, CustomStringConvertible {
         return places
     }
 }
-
-extension Scenario.Cluster {
-    var grid: SiteGrid { sites.flatMap { SiteGrid($0) } ?? SiteGrid(nodes: nodes) }
-
-    /// Where each node stands, in the order of their numbers.
-    package var places: [(city: String, dataCentre: String)] { grid.places(nodes: nodes) }
-
-    /// The names of the data centres, in the order of their numbers.
-    var dataCentres: [String] { grid.places(nodes: grid.count).map(\.dataCentre) }
-
-    /// The nodes of `site:NAME`, where NAME is a city, a data centre or the number of a data centre. Empty = there is
-    /// no such site.
-    ///
-    /// - Parameter added: the cities of the nodes that were added since. Only their city names them.
-    package func nodes(at name: String, adding added: [String] = []) -> [NodeID] {
-        let dataCentres = self.dataCentres
-        let number = Int(name) ?? 0
-        let numbered = (1...dataCentres.count).contains(number) ? dataCentres[number - 1] : nil
-        return (places + added.map { (city: $0, dataCentre: $0) }).enumerated().filter { _, place in
-            [place.city.lowercased(), place.dataCentre.lowercased()].contains(name.lowercased())
-                || place.dataCentre == numbered
-        }.map { NodeID(UInt32($0.offset + 1)) }
-    }
-}

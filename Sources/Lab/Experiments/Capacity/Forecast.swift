@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanConfiguration
 import SuanpanFaults
 import SuanpanText
 
