@@ -106,7 +106,7 @@ extension World {
         let (bank, open) = (agent.bank, agent.bank.openTransfers)
         for owner in agent.depositors.owners {
             // The central bank has a deposit before the ledger, and pays a withdrawal after it.
-            let underWay = -Int128(open.first { $0.participant == owner.rawValue }?.amount ?? 0)
+            let underWay = -Int128(open.first { $0.participant == owner }?.amount ?? 0)
             let sponsored = parameters.indirect.direct == owner ? [parameters.indirect] : []
             checker.account(
                 of: [owner] + sponsored, has: bank.money(of: owner), underWay: underWay,

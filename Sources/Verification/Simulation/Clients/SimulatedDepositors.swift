@@ -42,7 +42,7 @@ struct SimulatedDepositors {
     /// second.
     mutating func visit(_ bank: inout CentralBank, on day: BusinessDay, at time: WallTime) {
         guard !savings.isEmpty || hasVisitors && random.oneIn(parameters.cashPace) else { return }
-        let busy = bank.openTransfers.map { ParticipantID($0.participant) }
+        let busy = bank.openTransfers.map(\.participant)
         var (owner, amount, isWithdrawal) = (random.pick(owners), random.within(1...200_000), random.oneIn(2))
         if !savings.isEmpty {
             guard let next = savings.firstIndex(where: { !busy.contains($0.owner) }) else { return }
