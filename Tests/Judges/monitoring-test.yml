@@ -1,6 +1,6 @@
 # When do the alerts fire? Tests/Judges/monitoring-test.sh lets promtool find out with these series. They have a
 # value for each 15 seconds: 0+1x250 is 0, followed by 250 values that are each larger by 1.
-rule_files: [../.build/monitoring/files/alerts.yml]
+rule_files: [../../.build/monitoring/files/alerts.yml]
 evaluation_interval: 15s
 tests:
   # Everything is bad from the beginning on. Each alert waits as long as it should.
