@@ -90,7 +90,7 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
         case .copiedBack(let node):
             "node \(node) lacks or contradicts what the backup has. Was the cluster started from old copies of its "
                 + "disks? 'suanpan cluster recover --copied-back --backup DIR' keeps what the nodes have. To keep what "
-                + "the backup has, empty all disks, and run 'suanpan cluster init --restore DIR'"
+                + "the backup has, empty all disks, and run 'suanpan cluster restore DIR'"
         case .conflict(let shard, let node):
             "node \(node) has other entries of \(name(shard)) than the backup. To keep the backup's, start the node on "
                 + "an empty disk, and repeat the command. To keep the node's, leave out the backup"

@@ -31,7 +31,7 @@ extension Engine {
         }
         if group.raft.awaitsRecovery, leaders[shard] == nil {
             return NodeStatus.NotVoting(
-                "the shard's recovery is not finished", do: "repeat 'cluster recover' or 'cluster init --restore'")
+                "the shard's recovery is not finished", do: "repeat 'cluster recover' or 'cluster restore'")
         }
         let awaited = group.raft.awaitedForBootstrap
         if !awaited.isEmpty {

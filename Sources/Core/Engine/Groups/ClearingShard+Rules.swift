@@ -43,7 +43,7 @@ extension ClearingShard {
         }
         return Blocker(
             .rulesAwaited, "new payments wait for the rules of the directory",
-            do: "\(advice); or, to pay by the old rules: suanpan cluster recover --pay-without-directory")
+            do: "\(advice); or, to pay by the old rules: suanpan cluster pay-without-directory")
     }
 }
 
