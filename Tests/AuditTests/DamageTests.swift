@@ -175,6 +175,27 @@ struct DamageTests {
         #expect(follower.entry(of: ShardID(2), at: stray) == nil)
     }
 
+    /// Found as seed 4098961168086. The hint and the checkpoint speak of the entry that replaced the stray one.
+    @Test(arguments: [false, true])
+    func aHintBehindALostTruncation(hasCheckpoint: Bool) {
+        let cluster = cluster(rounds: 3, segmentBytes: 1 << 20)
+        let (shard, node) = (ShardID(2), cluster.nodes[0])
+        let (stray, groups) = cluster.replaceStray(shard)
+        node.log.appendHardState(HardState(term: cluster.term, vote: nil, commit: stray), shard: shard)
+        cluster.settle()
+        if hasCheckpoint { cluster.checkpointEverywhere(2, on: [0]) }
+        node.disk.overwrite(.segment(1), at: groups.lowerBound, with: repeatElement(UInt8(0), count: groups.count))
+        cluster.expect(.valid)
+        let follower = LogFollower(replica: node.log.me, cluster: cluster.topology.cluster, shardCount: 3)
+        follower.restart(from: Files(node.disk), isIntact: false)
+        #expect(follower.entry(of: shard, at: stray)?.term == Term(1))
+        #expect(follower.vote(of: shard).term == cluster.term)
+        #expect(follower.vote(of: shard).hint < stray)
+        // The next opening names an end of the log, and must not bring the hint back.
+        #expect(node.recover() != nil)
+        cluster.expect(.valid)
+    }
+
     @Test func aDamagedGroupHeaderInASealedSegmentHidesNothing() {
         let cluster = cluster(rounds: 60)
         cluster.settle()

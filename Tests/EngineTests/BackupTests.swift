@@ -54,9 +54,13 @@ struct BackupTests {
 
     /// Returns the number of requests that have restored something.
     ///
-    /// - Parameter limit: it is interrupted after so many.
+    /// - Parameters:
+    ///   - limit: it is interrupted after so many.
+    ///   - sent: is called after each request of the recovery itself.
     @discardableResult
-    private func restore(isForced: Bool = false, limit: Int = .max) throws -> Int {
+    private func restore(isForced: Bool = false, limit: Int = .max, sent: (RecoveryRequest) -> Void = { _ in }) throws
+        -> Int
+    {
         let backup = try VerifiedBackup(files)
         var recovery = Recovery(
             nodes: cluster.topology.nodes, lost: [], backup: backup.content, isForced: isForced, recorded: .zero,
@@ -65,7 +69,9 @@ struct BackupTests {
         while true {
             try #require(cluster.now < end, "\(recovery.waitingFor)")
             switch recovery.step {
-            case .send(let request, let node): recovery.heard(send(request, to: node.id, as: .operator("o")))
+            case .send(let request, let node):
+                recovery.heard(send(request, to: node.id, as: .operator("o")))
+                sent(request)
             case .pause:
                 cluster.run(milliseconds: 100)
                 recovery.resume(now: cluster.now)
@@ -142,6 +148,33 @@ struct BackupTests {
         cluster.run(milliseconds: 100)
         #expect(send(request, to: machine.node, as: .operator("o")) != nil)
         #expect(!cluster.reaches(machine.engine != nil, within: 500))
+    }
+
+    @Test("a restore offers an incarnation once, and the next restore offers another")
+    func offeredOnce() throws {
+        _ = try runs.payLongAgo()
+        run(try follower())
+        wipe(cluster.machines.map(\.node))
+        var taken: ReplicaID?
+        do {
+            try restore { request in
+                guard taken == nil, let map = request.map else { return }
+                taken = ReplicaID(node: request.node, incarnation: map.incarnation(of: request.node))
+                cluster.run(milliseconds: 100)
+                wipe([request.node])
+            }
+            Issue.record("the restore went on with another disk")
+        } catch let refusal as Recovery.Refusal {
+            #expect(refusal == .overtaken)
+        }
+        let lost = try #require(taken)
+        let machine = try #require(cluster.machines.first { $0.node == lost.node })
+        #expect(machine.engine == nil)
+        try restore()
+        try cluster.require(machine.engine != nil)
+        let map = try #require(machine.engine?.map)
+        #expect(map.epoch == Epoch(2))
+        #expect(map.incarnation(of: lost.node) > lost.incarnation)
     }
 
     @Test("pruning keeps the refunds of forgotten days, also for an interrupted restore", arguments: [nil, 4, 12, 20])

@@ -56,7 +56,8 @@ package struct Recovery: Sendable {
         case otherFounding(NodeID)
         /// The epochs, or the room for losses in the map, are used up.
         case exhausted
-        /// Another recovery has begun, or a chosen replica was damaged meanwhile. Begin anew.
+        /// Another recovery has begun, a chosen replica was damaged meanwhile, or a node that was offered an
+        /// incarnation is still or again empty. Begin anew.
         case overtaken
     }
 
@@ -78,6 +79,8 @@ package struct Recovery: Sendable {
 
     /// An election takes one or two seconds. A shard that has no leader for this long will not get one by itself.
     package static let outage = MonotonicTime.Span.seconds(6)
+    /// How long a node may stay empty after it was offered an incarnation.
+    private static let storing = MonotonicTime.Span.seconds(2)
 
     package private(set) var step: Step
     private var phase = Phase.surveying
@@ -96,6 +99,10 @@ package struct Recovery: Sendable {
     private var plan: Plan?
     private var sources: [Source] = []
     private var unrestored: ArraySlice<Source> = []
+    /// The empty nodes that were sent the map with their incarnation, whether or not they have replied.
+    private var offered: [NodeID] = []
+    /// The end of the first pause after the offers. Until then, `now` is from before the confirmation.
+    private var offeredAt: MonotonicTime?
 
     /// - Parameters:
     ///   - nodes: some nodes of the cluster. Their map names the others.
@@ -118,6 +125,11 @@ package struct Recovery: Sendable {
     package mutating func heard(_ reply: RecoveryReply?) {
         guard case .send(let request, _) = step else { preconditionFailure("nothing was sent") }
         asked.append(request.node)
+        if let map = request.map, !offered.contains(request.node),
+            map.survivors.contains(where: { $0.replica.node == request.node && $0.since == map.epoch })
+        {
+            offered.append(request.node)
+        }
         if let reply { replies.append(reply) }
         advance()
     }
@@ -125,6 +137,7 @@ package struct Recovery: Sendable {
     package mutating func resume(now: MonotonicTime) {
         precondition(step == .pause, "there was no pause")
         self.now = now
+        if offeredAt == nil, !offered.isEmpty { offeredAt = now }
         beginRound(phase)
     }
 
@@ -158,7 +171,10 @@ package struct Recovery: Sendable {
         let wanted = (phase == .fencing ? plan?.map.survivors.map(\.replica.node) : nil) ?? nodes.map(\.id)
         if let next = wanted.first(where: { !asked.contains($0) }).flatMap(site) {
             let leads = sources.filter { $0.node == next.id }.map(\.shard)
-            return step = .send(RecoveryRequest(to: next.id, map: plan?.map, leads: leads), next)
+            // The disk that took the incarnation may be lost by now, and the next one must not take it too. An empty
+            // disk ignores a map that comes with shards to lead.
+            let map = offered.contains(next.id) && leads.isEmpty ? nil : plan?.map
+            return step = .send(RecoveryRequest(to: next.id, map: map, leads: leads), next)
         }
         replies.removeAll { site($0.replica.node) == nil }
         do throws(Refusal) {
@@ -303,6 +319,11 @@ package struct Recovery: Sendable {
         let (map, epoch) = (plan.map, plan.map.epoch)
         let entered = survivors.filter { $0.map?.epoch ?? .zero >= epoch }
         guard entered.allSatisfy({ $0.map?.epoch == epoch && $0.map?.recovery == number }) else { throw .overtaken }
+        if let offeredAt, now - offeredAt >= Self.storing,
+            replies.contains(where: { $0.map == nil && offered.contains($0.replica.node) })
+        {
+            throw .overtaken
+        }
         step = .pause
         if phase == .fencing {
             // A node that is still in the old epoch could form a quorum with a lost disk that comes back.

@@ -1,7 +1,8 @@
 import SuanpanClearingModel
 
-/// One step of `cluster recover` on one node. Each step is harmless when repeated. Also a node on an empty disk serves
-/// it.
+/// One step of `cluster recover` on one node. Also a node on an empty disk serves it.
+///
+/// A step is harmless when repeated, unless it offers an incarnation: the node may have another empty disk by then.
 public struct RecoveryRequest: Request, Hashable {
     public typealias Reply = RecoveryReply
     public static let frameType = FrameType.recovery
@@ -9,7 +10,7 @@ public struct RecoveryRequest: Request, Hashable {
     /// The node that gets it. Another node refuses it.
     public var node: NodeID
     /// The first map of a new epoch, which the node takes; `nil` = change nothing. A node on an empty disk also takes
-    /// the incarnation that this map has for it.
+    /// the incarnation that this map has for it, if `leads` is empty. Offer that only once.
     public var map: ClusterMap?
     /// The lost shards that go on from this node's replicas. Name them only when all survivors have `map`.
     public var leads: [ShardID]

@@ -166,7 +166,8 @@ package struct Recoverer: Sendable {
             reason = "node \(node) belongs to another founding than the other nodes, or than the backup"
         case .exhausted: reason = "the cluster was recovered too often: continue in a new one"
         case .overtaken:
-            return "another recovery has begun, or a replica was damaged meanwhile: repeat the command"
+            return "another recovery has begun, a replica was damaged meanwhile, or a disk to restore is still or "
+                + "again empty: repeat the command"
         }
         return reason + ". Nothing was changed"
     }

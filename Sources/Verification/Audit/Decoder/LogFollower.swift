@@ -154,17 +154,20 @@ package final class LogFollower {
     }
 
     /// Reads what is new in the files since the last scan, while the process may write to them. Calls `body` with every
-    /// entry that is new or was replaced. After `forgetScan` these are all entries.
+    /// entry that is new or was replaced, and with whether the files say that it is committed. After `forgetScan` these
+    /// are all entries.
     ///
     /// - Returns: `false` if no log could be read.
-    package func scan(_ files: any DataFiles, _ body: (ShardID, LogIndex, EntryRef) -> Void) -> Bool {
+    package func scan(_ files: any DataFiles, _ body: (ShardID, LogIndex, EntryRef, Bool) -> Void) -> Bool {
         guard let reader = scan(files) else { return false }
         for (shard, log) in reader.logs.enumerated() {
             // Entries that are not known to be committed may have been replaced.
             let first = max(log.base, min(scannedThrough[shard], log.hint)) + 1
             scannedThrough[shard] = log.last
+            // The hint must be durable, and must not stand behind records that the files have lost.
+            let committed = min(logs[shard].hint, log.hint)
             for index in stride(from: first, through: log.last, by: 1) {
-                if let ref = log.ref(index) { body(ShardID(UInt16(shard)), LogIndex(index), ref) }
+                if let ref = log.ref(index) { body(ShardID(UInt16(shard)), LogIndex(index), ref, index <= committed) }
             }
         }
         return true

@@ -132,6 +132,7 @@ final class NodeReader: NumberedFiles {
                 if number != walk?.number {
                     if let before = walk, number != before.number + 1 {
                         note("segments \(before.number + 1) to \(number - 1) are missing in \(directory)")
+                        noteLoss()
                     }
                     guard let file = segment(number) else { break }
                     check(header: number, replica)
@@ -205,10 +206,19 @@ final class NodeReader: NumberedFiles {
         bytesRead += walk.advance(bounds, buffer: buffer, records: &records, generations: &generations) {
             damage.append(("\(path), offset \($0): \($1)", $2))
         }
-        if !isActive { compare(footer, walk, after: resumedAfter, &records) }
-        for record in records { apply(record, walk) }
+        var losses = walk.losses
+        if !isActive { compare(footer, walk, after: resumedAfter, &records, &losses) }
+        for (at, record) in records.enumerated() {
+            if losses.contains(at) { noteLoss() }
+            apply(record, walk)
+        }
+        // A sealed segment without a footer may have lost its end.
+        if losses.contains(records.count) || (!isActive && footer == nil) { noteLoss() }
         self.walk = walk
     }
+
+    /// Records of any shard may be missing before the next one.
+    private func noteLoss() { for shard in logs.indices { logs[shard].noteLoss() } }
 
     /// Reads all write batch headers of the active segment. Finds the highest synced address in them, and where each
     /// process started.
@@ -245,7 +255,8 @@ final class NodeReader: NumberedFiles {
     /// Compares the table of a sealed segment with its write batches. If the write batches are damaged, the records
     /// come from the table.
     private func compare(
-        _ footer: SegmentFooter?, _ walk: SegmentWalk, after batch: UInt64, _ records: inout [WrittenRecord]
+        _ footer: SegmentFooter?, _ walk: SegmentWalk, after batch: UInt64, _ records: inout [WrittenRecord],
+        _ losses: inout Set<Int>
     ) {
         let length = (footer?.records ?? 0) * WrittenRecord.size
         guard let footer, let table = walk.file.bytes(walk.file.size - SegmentFooter.size - length, length),
@@ -260,6 +271,7 @@ final class NodeReader: NumberedFiles {
             return
         }
         guard !footer.isIncomplete else { return }
+        losses = []
         records = table.withUnsafeBytes { table in
             (0..<footer.records).compactMap { slot in
                 guard var record = WrittenRecord(table.slice(slot * WrittenRecord.size, WrittenRecord.size)),

@@ -40,7 +40,7 @@ package struct DurableVote: Hashable, Sendable {
     package var vote: ReplicaID?
     /// The replica does not know what it has forgotten, so it does not vote.
     package var isRecovering = false
-    /// The highest commit index in any hard state so far. Everything up to here is committed for ever.
+    /// The highest commit index in any trusted hard state so far. Everything up to here is committed for ever.
     package var hint = LogIndex.zero
 
     package init() {}
@@ -70,6 +70,10 @@ struct ReplicaLog {
     /// The highest commit index of a hard state that was not beyond the end of the log. A higher one refers to lost
     /// entries.
     private(set) var vouched: UInt64 = 0
+    /// Records were lost, and no later one has said where the log ends. So its last entries may have been replaced.
+    private var isEndSuspect = false
+    /// The commit index of the last hard state behind lost records. It counts once the end is no longer suspect.
+    private var deferredHint = LogIndex.zero
     /// The memberships with the indexes from which they are in force, in ascending order.
     private(set) var memberships: [(index: UInt64, voters: Voters)] = []
 
@@ -105,7 +109,15 @@ struct ReplicaLog {
     /// The membership in force at an index.
     func voters(at index: UInt64) -> Voters? { memberships.last { $0.index <= index }?.voters }
 
+    /// Whether a checkpoint of this node shows that the entries here are the committed ones, up to its index.
+    func isVouchedFor(by checkpoint: CheckpointFile) -> Bool {
+        !isEndSuspect || term(checkpoint.index) == checkpoint.term
+    }
+
     // MARK: - Replaying records
+
+    /// Records may be missing before the next one (docs/reference/log.md, "What lost records mean").
+    mutating func noteLoss() { (isEndSuspect, deferredHint) = (true, .zero) }
 
     /// Applies the next record of the log. Returns `false` if the record contradicts the format.
     mutating func apply(_ record: WrittenRecord, segment: UInt64, membership: Voters?) -> Bool {
@@ -116,23 +128,38 @@ struct ReplicaLog {
             hardState.term = record.term
             hardState.isRecovering = record.detail & 1 != 0
             hardState.vote = record.extra == 0 ? nil : withUnsafeBytes(of: record.extra.littleEndian) { $0.replica(0) }
-            hardState.hint = max(hardState.hint, record.index)
-            if index <= last { vouched = max(vouched, index) }
-        case .truncation: return index > 0 && end(at: index - 1, previousTerm)
+            // Only the last hint is kept: a node that restarts with replaced entries takes its higher hints back.
+            if isEndSuspect { deferredHint = record.index } else { trust(hint: record.index) }
+        case .truncation:
+            guard index > 0, end(at: index - 1, previousTerm) else { return false }
+            confirmEnd()
         case .entry:
             guard plausible(record), index > startIndex, end(at: index - 1, previousTerm) else { return false }
             refs.append(EntryRef(record, segment: segment))
             endTerm = term
             if let membership { memberships.append((index, membership)) }
+            confirmEnd()
         case .repair:
             guard plausible(record), index > 0, index <= last else { return false }
             if record.isGood, reach(down: index) { refs[Int(index - floor - 1)] = EntryRef(record, segment: segment) }
             if index == last { endTerm = term }
         case .logStart:
             guard let membership, index <= 1 << 62, record.extra <= 1 << 62 else { return false }
-            return start(index, term, newLast: record.extra, previousTerm, membership)
+            guard start(index, term, newLast: record.extra, previousTerm, membership) else { return false }
+            confirmEnd()
         }
         return true
+    }
+
+    private mutating func trust(hint: LogIndex) {
+        hardState.hint = max(hardState.hint, hint)
+        if hint.rawValue <= last { vouched = max(vouched, hint.rawValue) }
+    }
+
+    /// A record has named the end of the log, and the entries that may have been replaced are holes now.
+    private mutating func confirmEnd() {
+        if isEndSuspect { trust(hint: deferredHint) }
+        isEndSuspect = false
     }
 
     private func plausible(_ record: WrittenRecord) -> Bool {

@@ -51,6 +51,8 @@ struct SegmentWalk {
     private(set) var tableCRC: UInt32 = 0
     private(set) var recordCount = 0
     private(set) var isDamaged = false
+    /// Where records may be missing among those of the last `advance`: the number of records before each such place.
+    private(set) var losses: Set<Int> = []
 
     /// Facts about the whole log that are needed to read one segment.
     struct Bounds {
@@ -93,6 +95,7 @@ struct SegmentWalk {
     ) -> Int {
         let window = FileWindow(file, buffer)
         let limit = min(bounds.limit, window.fileSize)
+        losses = []
         while position + WriteBatchHeader.alignment <= limit {
             let known = records.count
             if let header = next(window, bounds) {
@@ -109,6 +112,7 @@ struct SegmentWalk {
             guard place(position) < bounds.synced else { break }
             isDamaged = true
             salvage(window, &records)
+            losses.insert(records.count)
             let start = position
             repeat {
                 position += WriteBatchHeader.alignment
@@ -131,6 +135,7 @@ struct SegmentWalk {
         guard let bytes = window.bytes(position, header.length) else {
             if isDurable {
                 isDamaged = true
+                losses.insert(records.count)
                 damage(position, "only a part of this write batch can be read", nil)
             }
             return isDurable
@@ -143,6 +148,7 @@ struct SegmentWalk {
             guard var record = WrittenRecord(raw), record.batch == header.number else {
                 guard isDurable else { return false }
                 isDamaged = true
+                losses.insert(records.count)
                 damage(position + at, "the header of a record is damaged", nil)
                 continue
             }

@@ -88,8 +88,9 @@ final class ShardLog: CommittedLog {
     func update(checkpoints: [CheckpointFile]) {
         sleepers = readers.filter { $0.sleeps(in: shard) }.map(\.node)
         let checkpoints = checkpoints.filter { Int($0.shard) == shard }
-        let committed = { [self] (reader: NodeReader) in
-            max(log(reader).vouched, checkpoints.filter { $0.node == reader.node }.map(\.index).max() ?? 0)
+        let committed = { [self] (reader: NodeReader) -> UInt64 in
+            let own = checkpoints.filter { $0.node == reader.node && log(reader).isVouchedFor(by: $0) }
+            return max(log(reader).vouched, own.map(\.index).max() ?? 0)
         }
         let replicas = readers.filter { log($0).hasRecords && !sleepers.contains($0.node) }
         givenUp = Histories.givenUp(of: replicas, shard: shard, committed: committed)

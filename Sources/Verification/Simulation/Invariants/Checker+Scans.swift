@@ -95,8 +95,7 @@ extension Checker {
     /// that an entry is committed, it must be the entry that was committed.
     private func scan(_ track: NodeTrack) {
         track.files.refresh()
-        let hints = shards.map { track.log.vote(of: $0).hint }
-        let isReadable = track.log.scan(track.files) { shard, index, entry in
+        let isReadable = track.log.scan(track.files) { shard, index, entry, isCommitted in
             guard violation == nil else { return }
             let known = tables[shard.position].find(index, entry.term)
             report(
@@ -104,7 +103,7 @@ extension Checker {
                 logMatching.found(entry, shard, index, on: track.replica, known: known, wasHarmed: track.wasDamaged))
             // Disks that were given up may commit more of a history that is lost.
             let isLeft = track.wasDamaged && entry.term.epoch < oneHistory.lostIn[shard.position]
-            if index <= hints[shard.position], !entry.isDamaged, !isLeft {
+            if isCommitted, !entry.isDamaged, !isLeft {
                 report(
                     CommittedNeverChanges.self,
                     committedNeverChanges.found(
