@@ -67,7 +67,6 @@ extension Engine {
             scrubber.step(&log, now: now, random: &random, ops: &effects.disk, events: &logEvents.waiting)
         }
         if scrubber.progress.begun > pass { maps.scrub(in: self) }
-        drainLogEvents()
     }
 
     /// Requests entries from the log. `logRead` receives them.

@@ -230,14 +230,18 @@ package final class Engine {
         directory?.tick(in: self)
         let newest = newestDirectory
         for shard in groups.clearing { shard.tick(now: now, wall: self.wall, newest: newest, in: self) }
+        pageReads.tick(in: self)
+        subscriptions.tick(in: self)
         if scrubber.isDue(now) { scrub() }
         tickRuns()
-        subscriptions.tick(in: self)
         closeIdleLog()
+        moves.readForLearners(in: self)
+        drainLogEvents()
         housekeeping.runIfDue(in: self)
-        moves.tick(in: self)
+        runCopier.goOn(in: self)
         backfill.goOn(in: self)
         backupSource.goOn(in: self)
+        moves.tick(in: self)
     }
 
     /// Ends an iteration of the event loop. Afterwards the node carries out the effects.

@@ -30,29 +30,29 @@ final class Housekeeping {
 
     func runIfDue(in engine: Engine) {
         guard isDue(engine.now) else { return }
+        engine.watchClientReach()
+        engine.watchConnections()
         engine.log.checkFreeSpace(&engine.effects.disk)
         engine.log.checkFiles(&engine.effects.disk)
-        engine.watchClientReach()
+        engine.checkpointLaggards()
+        reportBootstrapWait(in: engine)
+        watchLeaders(in: engine)
+        reportLeaderless(in: engine)
+        engine.duplicateCheck.watch(in: engine)
+        engine.windowWatch.run(in: engine)
+        engine.runCopier.watch(in: engine)
+        engine.repairHoles()
+        engine.requestStates()
+        engine.snapshotSender.watch(in: engine)
+        engine.snapshotReceiver.watch(in: engine)
+        engine.backfill.watch(in: engine)
+        engine.expireSegments()
         if engine.isDiskFull || engine.clientReach.isUnreached { transferAllLeaderships(in: engine) }
         for shard in engine.groups.clearing where shard.isReady && shard.missingRunRecords > 0 {
             transferLeadership(of: shard.group, among: engine.wholePeers(of: shard.group), in: engine)
         }
-        engine.runCopier.watch(in: engine)
-        engine.repairHoles()
-        engine.requestStates()
-        engine.duplicateCheck.watch(in: engine)
-        engine.snapshotSender.watch(in: engine)
-        engine.snapshotReceiver.watch(in: engine)
-        engine.backfill.watch(in: engine)
-        engine.checkpointLaggards()
-        engine.expireSegments()
-        engine.drainLogEvents()
         returnPreferredLeaders(in: engine)
-        reportBootstrapWait(in: engine)
-        watchLeaders(in: engine)
-        engine.windowWatch.run(in: engine)
-        reportLeaderless(in: engine)
-        engine.watchConnections()
+        engine.drainLogEvents()
     }
 
     /// Transfers the leadership of every group that this node leads to a replica that is up to date and may lead. If

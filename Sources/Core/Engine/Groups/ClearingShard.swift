@@ -124,6 +124,10 @@ final class ClearingShard {
     func becameReady(in engine: Engine) {
         precondition(holdsNothing, "a new leader holds nothing of its last term")
         queuedRecords = 0
+        isOpenEntryDue = true
+        lastProposal = .zero
+        lastFlush = .zero
+        overdueCheckedAt = .zero
         sequence = ledger.sequence
         timeouts = TimeoutClock(ledger.lastLedgerTime, appliedAt: appliedAt ?? engine.now)
         forgetStaged()

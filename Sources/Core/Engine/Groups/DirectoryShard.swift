@@ -137,7 +137,6 @@ final class DirectoryShard {
             }
         }
         engine.learn(ledger.windows)
-        engine.sendNotices()
     }
 }
 

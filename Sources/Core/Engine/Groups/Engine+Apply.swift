@@ -7,6 +7,7 @@ extension Engine {
     private static let replayBytes = 256 << 10
 
     func apply(_ group: Group) {
+        defer { queries.serve(group, in: self) }
         guard !group.isReading, !group.lacksState, !group.comparison.isSpliced else { return }
         // A leader refuses payments instead. The entries wait in the log, and not as memtables in memory.
         if group.clearing?.areMemtablesBehind == true, !group.isLeader { return }
@@ -22,7 +23,6 @@ extension Engine {
             bytes += entry.payload.count
         }
         if let shard = group.clearing { updateRuns(of: shard) }
-        queries.serve(group, in: self)
     }
 
     /// Reads again after a second if the disk could not return the entries. Some errors pass, for example a lack of

@@ -148,17 +148,21 @@ extension Engine {
             || decision.outcomeCode == Outcome.dayClosed.rawValue
         {
             let check = PendingCheck(request, shard: shard, kind: .submit, decisions: Array(decisions))
+            check.responseDelay = shard.responseDelay.milliseconds
             check.takeRecords(of: entry)
             return duplicateCheck.start(check, in: self)
         }
         release(request)
-        send(decisions, .submitReply, of: shard, to: request.reply)
+        send(decisions, .submitReply, of: shard.shard, delay: shard.responseDelay.milliseconds, to: request.reply)
     }
 
-    func send(_ decisions: ArraySlice<Decision>, _ type: FrameType, of shard: ClearingShard, to reply: ReplyAddress) {
+    /// - Parameter delay: how long the authorisations of the shard take, in milliseconds.
+    func send(
+        _ decisions: ArraySlice<Decision>, _ type: FrameType, of shard: ShardID, delay: UInt16 = 0,
+        to reply: ReplyAddress
+    ) {
         guard let connection = connections[reply.connection] else { return }
         if type == .submitReply { metrics.count(decisions) }
-        let (shard, delay) = (shard.shard, type == .submitReply ? shard.responseDelay.milliseconds : 0)
         connection.output.write { writer in
             decisions.withUnsafeBufferPointer {
                 Decisions.encode(type, request: reply.request, shard: shard, $0, responseDelay: delay, into: &writer)

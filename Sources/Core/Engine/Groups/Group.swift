@@ -188,6 +188,7 @@ final class Group {
             engine.refusePostponed(self)
         }
         if isCheckpointDue { engine.takeCheckpoint(self) }
+        if shard.isDirectory, entry.kind == .data { engine.sendNotices() }
     }
 
     /// Runs for every entry, so it does without the existential `ledger`.

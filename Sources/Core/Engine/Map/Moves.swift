@@ -19,7 +19,6 @@ final class Moves {
     func hurry() { due = MonotonicTime(0) }
 
     func tick(in engine: Engine) {
-        readForLearners(in: engine)
         guard engine.now >= due else { return }
         due = engine.now.next(multipleOf: Limits.reportInterval)
         engine.maps.save(in: engine)
@@ -131,7 +130,7 @@ final class Moves {
         budget.spend(bytes, in: engine)
     }
 
-    private func readForLearners(in engine: Engine) {
+    func readForLearners(in engine: Engine) {
         while engine.now >= budget.due, let (group, learner, from, maxBytes) = reads.popFirst() {
             guard group.isLeader else { continue }
             engine.readLog(group.shard, from: from, maxBytes: maxBytes, for: .follower(group, learner))

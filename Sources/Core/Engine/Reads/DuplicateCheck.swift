@@ -146,8 +146,9 @@ final class DuplicateCheck {
                 message: "the record of an earlier decision cannot be read on this replica")
         }
         switch check.kind {
-        case .submit: engine.send(check.decisions[...], .submitReply, of: check.shard, to: request.reply)
-        case .query: engine.send(check.decisions[...], .queryReply, of: check.shard, to: request.reply)
+        case .submit:
+            engine.send(check.decisions[...], .submitReply, of: shard, delay: check.responseDelay, to: request.reply)
+        case .query: engine.send(check.decisions[...], .queryReply, of: shard, to: request.reply)
         case .fetch: engine.send(FetchReply(check.decisions[0], check.fetched), to: request.reply)
         }
     }

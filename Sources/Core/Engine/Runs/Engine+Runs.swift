@@ -38,9 +38,7 @@ extension Engine {
 
     func tickRuns() {
         for event in runs.takeEvents() { report(event) }
-        runCopier.goOn(in: self)
         for shard in groups.clearing { updateRuns(of: shard) }
-        pageReads.tick(in: self)
         runs.tick(now: now)
         let applied = Int(metrics.appliedRecords - runWork.appliedRecords)
         runWork = (min(runWork.items, 0) + Self.itemsPerTick + Self.itemsPerRecord * applied, metrics.appliedRecords)
