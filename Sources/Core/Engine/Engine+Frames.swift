@@ -1,15 +1,162 @@
 import SuanpanBackup
 import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
 import SuanpanWire
 
-/// Passes each frame of a client to the part of the engine that serves it.
+/// Takes the connections of the node, and passes each frame to the owner that serves it.
 extension Engine {
-    func dispatchClient(
+    // MARK: Connections
+
+    /// A TLS connection is ready; see `Links.opened`.
+    package func opened(authority: Authority, dialled: NodeID?, now: MonotonicTime) -> ConnectionID {
+        links.opened(authority: authority, dialled: dialled, now: now)
+    }
+
+    /// Gives a client's connection one of `limit` slots. Returns the connection that is closed for lack of a slot.
+    package func admit(_ id: ConnectionID, limit: Int) -> ConnectionID? { links.admit(id, limit: limit) }
+
+    /// Decrypted bytes have arrived on a connection. The engine reads them in place, and does not need them after this
+    /// call.
+    package func received(_ bytes: UnsafeRawBufferPointer, on id: ConnectionID, now: MonotonicTime) {
+        context.advance(to: now)
+        guard phase != .failed, let connection = links.connections[id], !connection.isClosing else { return }
+        context.metrics.bytesReceived += UInt64(bytes.count)
+        connection.heardAt = self.now
+        let error = connection.decoder.feed(bytes) { header, payload in
+            connection.frameBegan = nil
+            guard !connection.isClosing else { return }
+            dispatch(header, payload, connection)
+        }
+        if let error {
+            context.metrics.malformedFrames += 1
+            links.refuseAndClose(connection, error.refusal, "\(error)")
+        }
+        if connection.decoder.pendingBytes > 0, connection.frameBegan == nil { connection.frameBegan = self.now }
+    }
+
+    /// A connection has ended. Its open payments are still decided, but their replies cannot be delivered, and no
+    /// originals are read for them. The client sends the same requests again.
+    package func closed(_ id: ConnectionID, now: MonotonicTime) {
+        context.advance(to: now)
+        guard phase != .failed, let connection = links.connections[id] else { return }
+        links.closed(connection)
+        payments.subscriptions.ended(connection)
+        copies.connectionEnded(id, "connection lost")
+        replicas.connectionEnded(connection)
+    }
+
+    /// Returns the bytes that wait to be sent on a connection, and removes them from the queue.
+    package func takeOutput(_ id: ConnectionID) -> [OutputQueue.Part] { links.takeOutput(id) }
+
+    /// Whether this node has a connection to a peer. If not, the node tries to connect.
+    package func isConnected(to node: NodeID) -> Bool { links.isConnected(to: node) }
+
+    /// Bytes that this connection keeps in memory: a frame that has not arrived whole, and output of this loop
+    /// iteration.
+    package func unfinishedBytes(on id: ConnectionID) -> Int {
+        links.connections[id].map { $0.decoder.pendingBytes + $0.output.byteCount } ?? 0
+    }
+
+    /// Ends a connection whose certificate is not trusted any more.
+    package func distrust(_ id: ConnectionID, why: String) {
+        guard let connection = links.connections[id] else { return }
+        links.refuseAndClose(connection, .unauthorised, why)
+    }
+
+    /// This node has tried to connect to a peer, without success.
+    package func notReached(_ node: NodeID, why: String) {
+        guard let peer = links.peer(node), !peer.isConnected else { return }
+        peer.absence = why
+    }
+
+    /// The node calls this after it has given output to a connection, if the socket has not taken all of it. And then
+    /// in each tick, for the connections in `slowReaders`.
+    package func unsent(_ bytes: Int, on id: ConnectionID) {
+        guard let connection = links.connections[id], !connection.feeds.isEmpty || connection.unsentBytes > 0 else {
+            return
+        }
+        payments.subscriptions.unsent(bytes, on: connection)
+    }
+
+    /// Subscribers that have not taken all output yet.
+    package var slowReaders: [ConnectionID] { payments.subscriptions.slow.map(\.id) }
+
+    // MARK: Frames
+
+    private func dispatch(_ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ connection: Connection) {
+        do throws(WireError) {
+            switch connection.kind {
+            case .handshake: if let arrival = try links.greet(header, body, connection) { meet(arrival, connection) }
+            case .client: try dispatchClient(header, body, connection)
+            case .peer(let replica): try dispatchPeer(header, body, connection, replica)
+            case .outsider:
+                guard header.type == .clusterMap else { return }
+                placement.receive(try ClusterMap.decode(body), on: connection)
+                links.dismiss(connection)
+            }
+        } catch {
+            context.metrics.malformedFrames += 1
+            links.refuseAndClose(connection, .malformed, "\(header.type): \(error)", request: header.request)
+        }
+    }
+
+    private func meet(_ arrival: Links.Arrival, _ connection: Connection) {
+        switch arrival {
+        case .newcomer(let node, let replica): placement.meet(node, as: replica, on: connection)
+        case .peer(let peer, let replaced):
+            if let replaced { copies.connectionEnded(replaced, "connection replaced") }
+            replicas.compareReplicas(with: peer)
+            payments.connected(to: peer)
+            notices.introduce(to: peer)
+        }
+    }
+
+    private func dispatchPeer(
+        _ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ connection: Connection, _ replica: ReplicaID
+    ) throws(WireError) {
+        var reader = WireReader(body)
+        switch header.type {
+        case .raft: try replicas.step(&reader, from: replica)
+        case .notice: notices.receive(try NodeNotice.decode(body), from: replica.node, connection)
+        case .creditBatch: payments.receive(.batch(try CreditBatch(decoding: body, key: payments.hashKey)))
+        case .creditConfirmation: payments.receive(.confirmation(try CreditConfirmation.decode(body)))
+        case .directoryPull:
+            let shard: ShardID = try reader.id()
+            let cursor: DirectoryVersion = try reader.id()
+            try reader.expectEnd()
+            payments.sendDirectory(after: cursor, for: shard, to: replica.node)
+        case .directoryUpdate:
+            let shard: ShardID = try reader.id()
+            let update = try DirectoryUpdate.decode(try reader.raw(reader.left))
+            payments.leader(of: shard)?.receive(update)
+        case .snapshotChunk:
+            let (chunk, bytes) = try SnapshotChunk.decode(&reader)
+            copies.snapshotReceiver.receive(chunk, bytes, from: replica, connection.id)
+        case .snapshotReply: copies.receive(try SnapshotReply.decode(body), from: replica)
+        case .recordRequest: try payments.duplicateCheck.receiveRequest(&reader, from: replica.node)
+        case .repairRequest: copies.receive(try RepairRequest.decode(body), from: replica.node)
+        case .repairReply: copies.receive(try RepairReply.decode(body), from: replica.node)
+        case .recordReply: try payments.duplicateCheck.receiveReply(&reader, from: replica.node)
+        case .runListRequest, .runListReply, .runRequest, .runReply:
+            try copies.runCopier.receive(header.type, &reader, from: replica.node)
+        case .clusterMap: placement.receive(try ClusterMap.decode(body), on: connection)
+        case .nodeReport: placement.receive(try NodeReport.decode(body), from: replica)
+        case .removal: placement.receive(try Removal.decode(body), from: replica.node)
+        case .recallRequest: payments.receive(try RecallRequest.decode(body), from: replica.node)
+        case .recallReply: payments.directoryLeader?.receive(try RecallPage.decode(body))
+        case .goodbye: connection.saidGoodbye = true
+        case .refusal: links.heardRefusal(try Refusal.decode(body), of: replica.node, connection)
+        default: links.refuseAndClose(connection, .malformed, "a peer does not send \(header.type)")
+        }
+    }
+
+    private func dispatchClient(
         _ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ connection: Connection
     ) throws(WireError) {
         let reply = ReplyAddress(connection: connection.id, request: header.request)
         guard header.type == .submit else { return try serveRequest(header, body, reply, connection) }
-        submit(try Submit.decode(body), bytes: header.length, reply, connection)
+        payments.submit(try Submit.decode(body), bytes: header.length, reply, connection)
     }
 
     @inline(never)
@@ -18,72 +165,76 @@ extension Engine {
     ) throws(WireError) {
         func serve<R: Request>(_: R.Type, _ respond: (R) throws(WireError) -> Void) throws(WireError) {
             if R.hasLargeReply {
-                if connection.largeReplies.iteration != iteration { connection.largeReplies = (iteration, 0) }
+                if connection.largeReplies.iteration != context.iteration {
+                    connection.largeReplies = (context.iteration, 0)
+                }
                 guard connection.largeReplies.bytes < Limits.largeReplyBytes else {
-                    return refuse(reply, shard: .directory, .overloaded)
+                    return replicas.refuse(reply, shard: .directory, .overloaded)
                 }
             }
             let (request, outputBefore) = (try R.decode(body), connection.output.byteCount)
             if authorise(request, of: connection.authority, reply) { try respond(request) }
             if R.hasLargeReply { connection.largeReplies.bytes += connection.output.byteCount - outputBefore }
         }
-        let (bytes, slots) = (header.length, configuration.topology.slots)
+        let (bytes, slots) = (header.length, context.configuration.topology.slots)
         func read(_ want: Queries.Want, of shard: ShardID) {
-            queries.read(want, of: shard, bytes: bytes, reply, connection, in: self)
+            payments.queries.read(want, of: shard, bytes: bytes, reply, connection)
         }
         switch header.type {
-        case .query: try serve(Query.self) { queries.query($0, bytes: bytes, reply, connection, in: self) }
+        case .query: try serve(Query.self) { payments.queries.query($0, bytes: bytes, reply, connection) }
         case .fetch: try serve(FetchRequest.self) { read(.fetch($0.id), of: slots.route($0.id)) }
         case .position:
             try serve(PositionRequest.self) { read(.position($0.participant), of: slots.home(of: $0.participant)) }
         case .cluster: try serve(ClusterRequest.self) { _ in describeCluster(to: reply) }
-        case .directoryChange: try serve(DirectoryChangeRequest.self) { changeDirectory($0, reply, connection) }
-        case .directoryList: try serve(DirectoryListRequest.self) { listDirectory($0, reply) }
-        case .window: try serve(WindowRequest.self) { respond($0, reply, connection) }
-        case .report: try serve(ReportRequest.self) { respond($0, reply, connection) }
-        case .operate: try serve(OperateRequest.self) { operate($0, reply, connection) }
+        case .directoryChange:
+            try serve(DirectoryChangeRequest.self) { payments.changeDirectory($0, reply, connection) }
+        case .directoryList: try serve(DirectoryListRequest.self) { payments.listDirectory($0, reply) }
+        case .window: try serve(WindowRequest.self) { payments.respond($0, reply, connection) }
+        case .report: try serve(ReportRequest.self) { payments.respond($0, reply, connection) }
+        case .operate: try serve(OperateRequest.self) { placement.operate($0, reply, connection) }
         case .census: try serve(CensusRequest.self) { describeNodes($0, reply) }
-        case .mapEdit: try serve(MapEditRequest.self) { planning.edit($0, reply, connection, in: self) }
+        case .mapEdit: try serve(MapEditRequest.self) { placement.edit($0, reply, connection) }
         case .found:
             try serve(FoundRequest.self) { _ in
-                send(FoundReply(node: me.node, state: .started, founding: map.founding), to: reply)
+                links.send(FoundReply(node: me.node, state: .started, founding: context.map.founding), to: reply)
             }
-        case .recovery: try serve(RecoveryRequest.self) { self.serve($0, reply, connection) }
-        case .backup: try serve(BackupRequest.self) { backupSource.serve($0, reply, in: self) }
+        case .recovery: try serve(RecoveryRequest.self) { placement.serve($0, reply, connection) }
+        case .backup: try serve(BackupRequest.self) { copies.backupSource.serve($0, reply) }
         case .restore:
             try serve(RestoreRequest.self) { request throws(WireError) in
-                try restoreTarget.serve(request, reply, in: self)
+                try copies.restoreTarget.serve(request, reply)
             }
-        case .node: try serve(NodeRequest.self) { effects.nodeRequests.append(($0, reply)) }
-        case .subscribe: subscriptions.subscribe(try Subscribe.decode(body), reply, connection, in: self)
-        case .goodbye: effects.close.append(connection.id)
+        case .node: try serve(NodeRequest.self) { context.effects.nodeRequests.append(($0, reply)) }
+        case .subscribe: payments.subscriptions.subscribe(try Subscribe.decode(body), reply, connection)
+        case .goodbye: context.effects.close.append(connection.id)
         default:
-            refuseAndClose(connection, .malformed, "a client does not send \(header.type)", request: header.request)
+            links.refuseAndClose(
+                connection, .malformed, "a client does not send \(header.type)", request: header.request)
         }
     }
 
     private func describeNodes(_ request: CensusRequest, _ reply: ReplyAddress) {
-        if request.receiver == .leader(.directory), directory?.group.isReady != true {
-            return refuse(reply, shard: .directory, .notLeader)
+        if request.receiver == .leader(.directory), replicas.directory?.group.isReady != true {
+            return replicas.refuse(reply, shard: .directory, .notLeader)
         }
-        send(census, to: reply)
+        links.send(census, to: reply)
     }
 
     /// The node has served one of `effects.nodeRequests`.
-    package func reply(_ message: NodeReply, to reply: ReplyAddress) { send(message, to: reply) }
+    package func reply(_ message: NodeReply, to reply: ReplyAddress) { links.send(message, to: reply) }
 
     /// The node does not serve one of `effects.nodeRequests`.
     package func decline(_ reply: ReplyAddress, why: String) {
-        refuse(reply, shard: .directory, .unauthorised, message: why)
+        replicas.refuse(reply, shard: .directory, .unauthorised, message: why)
     }
 
     /// Whether the certificate is one of the request's senders. If not, this refuses the request.
     private func authorise<R: Request>(_ request: R, of sender: Authority, _ reply: ReplyAddress) -> Bool {
         func deny(allowing senders: String, record: Int? = nil) -> Bool {
             var shard = ShardID.directory
-            if case .leader(let target) = request.target(configuration.topology.slots) { shard = target }
+            if case .leader(let target) = request.target(context.configuration.topology.slots) { shard = target }
             let message = "only \(senders) may send this \(R.frameType) request; this is \(sender.summary)"
-            refuse(reply, shard: shard, .unauthorised, record: record, message: message)
+            replicas.refuse(reply, shard: shard, .unauthorised, record: record, message: message)
             return false
         }
         switch request.senders {
@@ -93,8 +244,8 @@ extension Engine {
         case .operatorsAndSettlementAgents:
             if sender.operatorName != nil { return true }
             // Another replica may not know a new agent yet, or may still know one that is suspended.
-            guard let directory, directory.group.isReady else {
-                refuse(reply, shard: .directory, .notLeader)
+            guard let directory = replicas.directory, directory.group.isReady else {
+                replicas.refuse(reply, shard: .directory, .notLeader)
                 return false
             }
             return sender.isSettlementAgent { directory.ledger.participant($0)?.record }

@@ -7,7 +7,7 @@ package struct EngineConfiguration: Sendable {
     package var replica: ReplicaID
     /// The map with which the node starts.
     package let map: ClusterMap
-    /// What never changes: `map.fixed`. `Engine.map` has the present nodes and placements.
+    /// What never changes: `map.fixed`. `NodeContext.map` has the present nodes and placements.
     let topology: ClusterTopology
     /// Seed for all random choices, such as election timeouts.
     package var seed: UInt64
@@ -59,5 +59,4 @@ package struct EngineConfiguration: Sendable {
         self.logOptions = logOptions
         self.ledgerOptions = ledgerOptions ?? LedgerOptions(retainedClosedDays: topology.retainedDays)
     }
-
 }

@@ -1,6 +1,6 @@
 import SuanpanClearingModel
 
-/// Something that happened on a node and that its operator may want to know. `Engine.emit` reports events.
+/// Something that happened on a node and that its operator may want to know. `NodeContext.emit` reports events.
 package struct EngineEvent: Sendable {
     package enum Severity: String, Sendable { case debug, info, notice, warning, error }
 
@@ -223,20 +223,5 @@ package struct EngineEvent: Sendable {
             default: nil
             }
         }
-    }
-}
-
-extension Engine {
-    /// Reports an event to the node's log, the metrics and the simulator's count of rare events.
-    ///
-    /// - Parameter severity: replaces the usual severity of this kind.
-    func emit(
-        _ kind: EngineEvent.Kind, of shard: ShardID? = nil, _ details: KeyValuePairs<String, String> = [:],
-        severity: EngineEvent.Severity? = nil
-    ) {
-        if let counter = kind.counter { metrics[keyPath: counter] += 1 }
-        kind.rareEvent?.happened()
-        effects.events.append(
-            EngineEvent(kind: kind, severity: severity ?? kind.definition.severity, shard: shard, details: details))
     }
 }

@@ -39,18 +39,3 @@ struct Shares {
     /// From 0 to 1. At 1, the account that holds most gets no more. O(accounts).
     var fill: Double { min(1, Double(used + (held.max() ?? 0)) / Double(limit)) }
 }
-
-extension Engine {
-    /// How full each shared limit of the engine is, from 0 to 1. The names are those of docs/reference/files.md.
-    /// O(shards × accounts), so too slow for every loop iteration.
-    package var limitFills: [(name: String, fill: Double)] {
-        [
-            ("shard_queue", groups.clearing.map(\.queue.fill).max() ?? 0),
-            ("query_ids", queries.ids.fill),
-            ("repeated_payments", duplicateCheck.repeats.fill),
-            ("disk_reads", Double(duplicateCheck.readCount) / Double(Limits.originalReads)),
-            ("audiences", subscriptions.audiences.shares.fill),
-            ("directory_commands", Double(directory?.waiting.count ?? 0) / Double(Limits.directoryCommands)),
-        ]
-    }
-}

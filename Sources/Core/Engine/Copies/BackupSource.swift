@@ -8,57 +8,67 @@ import SuanpanWire
 
 /// Serves backups from any replica (docs/internals/decisions/0038-backup.md). It reads for one request at a time, and
 /// at the pace of other copies, so that payments come first. It keeps no file for a backup.
-final class BackupSource {
+final class BackupSource: NodePart {
     private static let maximumWaiting = 4 * (Limits.maximumShards + 1)
 
     private var waiting = Deque<(request: BackupRequest, address: ReplyAddress)>()
     private var isReading = false
-    private var budget = CopyBudget()
+    private let budget = CopyBudget()
 
-    func serve(_ request: BackupRequest, _ address: ReplyAddress, in engine: Engine) {
-        guard engine.isRunning, waiting.count < Self.maximumWaiting else {
-            return engine.refuse(address, shard: .directory, engine.isRunning ? .overloaded : .unavailable)
-        }
-        waiting.append((request, address))
-        goOn(in: engine)
+    let context: NodeContext
+    private let links: Links
+    private let replicas: Replicas
+
+    init(_ context: NodeContext, _ links: Links, _ replicas: Replicas) {
+        self.context = context
+        self.links = links
+        self.replicas = replicas
     }
 
-    /// Also call it in every tick.
-    func goOn(in engine: Engine) {
-        while !isReading, engine.now >= budget.due, let (request, address) = waiting.popFirst() {
-            guard engine.connections[address.connection] != nil else { continue }
+    func serve(_ request: BackupRequest, _ address: ReplyAddress) {
+        guard phase == .running, waiting.count < Self.maximumWaiting else {
+            return replicas.refuse(address, shard: .directory, phase == .running ? .overloaded : .unavailable)
+        }
+        waiting.append((request, address))
+        serveWaiting()
+    }
+
+    /// Serves the requests that the copy rate allows now. Call it in every tick.
+    func serveWaiting() {
+        while !isReading, now >= budget.due, let (request, address) = waiting.popFirst() {
+            guard links.connections[address.connection] != nil else { continue }
             var isAtOnce = true
             isReading = true
-            read(request, in: engine) { [unowned self, unowned engine] reply in
-                engine.send(reply, to: address)
-                budget.spend(reply.bytes.count, in: engine)
+            read(request) { [unowned self] reply in
+                links.send(reply, to: address)
+                budget.spend(reply.bytes.count, rate: replicas.copyRate, now: now)
                 isReading = false
-                if !isAtOnce { goOn(in: engine) }
+                if !isAtOnce { serveWaiting() }
             }
             isAtOnce = false
         }
     }
 
-    private func read(_ request: BackupRequest, in engine: Engine, then: @escaping (BackupReply) -> Void) {
-        var reply = BackupReply(founding: engine.map.founding, mapNumber: engine.map.number)
+    private func read(_ request: BackupRequest, then: @escaping (BackupReply) -> Void) {
+        var reply = BackupReply(founding: context.map.founding, mapNumber: context.map.number)
         func respond(_ bytes: Slab) {
             reply.bytes = bytes
             then(reply)
         }
-        guard reply.mapNumber <= request.mapNumber else { return respond(engine.map.slab) }
-        guard let group = engine.groups[request.shard], !group.lacksState, engine.isLogBegun(of: group),
+        guard reply.mapNumber <= request.mapNumber else { return respond(context.map.slab) }
+        guard let group = replicas.groups[request.shard], !group.lacksState, replicas.isLogBegun(of: group),
             group.raft.halted == nil
         else { return then(reply) }
         reply.applied = group.appliedEnd
-        reply.isCurrent = group.raft.leaderIsLive && engine.isInSync(group.shard)
+        reply.isCurrent = group.raft.leaderIsLive && group.catchUp.isLevel(applied: group.applied, now: now)
         switch request.part {
-        case .base: respond(engine.base(of: group)?.slab ?? .empty)
-        case .entries(let index): engine.readEntries(after: index, into: reply, then: then)
+        case .base: respond(replicas.base(of: group)?.slab ?? .empty)
+        case .entries(let index): replicas.readEntries(after: index, into: reply, then: then)
         case .checkpoint(let index, let offset):
-            engine.runs.read(
+            replicas.runs.read(
                 .checkpoint(group.shard, index), offset: offset, count: BackupPart.chunkBytes, then: respond)
         case .run(let name, let offset):
-            engine.runs.read(.run(name), offset: offset, count: BackupPart.chunkBytes, then: respond)
+            replicas.runs.read(.run(name), offset: offset, count: BackupPart.chunkBytes, then: respond)
         }
     }
 }
@@ -67,7 +77,7 @@ extension Group {
     var appliedEnd: LogEnd { LogEnd(shard, index: head.index, term: head.term, ledgerTime: lastLedgerTime) }
 }
 
-extension Engine {
+extension Replicas {
     /// The checkpoint from which this replica could replay the kept days; `nil` while it lacks some of that.
     fileprivate func base(of group: Group) -> BackupBase? {
         let checkpoints = log.checkpoints(of: group.shard).map(\.index).filter { $0 <= group.applied }
@@ -97,12 +107,12 @@ extension Engine {
         }
         let known = log.checkpoints(of: shard).map { ($0.index, $0.term) } + [log.start(of: shard)]
         reply.previous = LogEnd(shard, index: index, term: known.first { $0.0 == index }?.1 ?? .zero, ledgerTime: .zero)
-        let readOn: ([RaftEntry]) -> Void = { [unowned self] previous in
+        let readFollowing: EntryReader = { [unowned self] previous, _ in
             if let entry = previous.first {
                 let header = entry.kind == .data ? EntryHeader.peek(entry.payload.bytes) : nil
                 (reply.previous.term, reply.previous.ledgerTime) = (entry.term, header?.ledgerTime ?? .zero)
             }
-            let respond: ([RaftEntry]) -> Void = { entries in
+            let respond: EntryReader = { entries, _ in
                 reply.term = entries.first?.term ?? .zero
                 let given = entries.prefix(Limits.maximumRecords).prefix {
                     $0.index <= applied.index && $0.term == reply.term
@@ -110,8 +120,12 @@ extension Engine {
                 reply.bytes = Piece.bytes(of: given)
                 then(reply)
             }
-            readLog(shard, from: index.next, maxBytes: configuration.repairReplyBytes, for: .backup(respond))
+            readLog(shard, from: index.next, maxBytes: context.configuration.repairReplyBytes, then: respond)
         }
-        if index == .zero { readOn([]) } else { readLog(shard, from: index, maxBytes: 1, for: .backup(readOn)) }
+        if index == .zero {
+            readFollowing([], nil)
+        } else {
+            readLog(shard, from: index, maxBytes: 1, then: readFollowing)
+        }
     }
 }

@@ -14,7 +14,7 @@ struct ReceivedSnapshot {
     init(first: SnapshotChunk) { self.first = first }
 
     var totalBytes: UInt64 { first.stateBytes + first.indexBytes }
-    private var isWhole: Bool { received == totalBytes }
+    private var hasAllBytes: Bool { received == totalBytes }
 
     /// Whether a chunk is the next chunk of this snapshot.
     func isContinued(by chunk: SnapshotChunk) -> Bool {
@@ -32,7 +32,7 @@ struct ReceivedSnapshot {
         let topology = configuration.topology
         if first.shard.isDirectory {
             // The directory has an empty index section.
-            if isWhole {
+            if hasAllBytes {
                 ledger = .directory(
                     try DirectoryLedger(
                         restoring: Slab(state), cluster: topology.cluster,
@@ -47,6 +47,6 @@ struct ReceivedSnapshot {
             state = []
         }
         try restore!.add(UnsafeRawBufferPointer(rebasing: bytes[forState...]))
-        if isWhole { ledger = .clearing(try restore!.finish()) }
+        if hasAllBytes { ledger = .clearing(try restore!.finish()) }
     }
 }

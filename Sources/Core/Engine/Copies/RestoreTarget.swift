@@ -10,7 +10,7 @@ import SuanpanWire
 ///
 /// The checkpoint arrives like a snapshot, and the runs like those of a peer. They come last, because a run counts only
 /// when the ledger has reached its end.
-final class RestoreTarget {
+final class RestoreTarget: NodePart {
     private static let (longestWait, timeout) = (MonotonicTime.Span.seconds(1), MonotonicTime.Span.seconds(30))
 
     private struct Session {
@@ -25,46 +25,58 @@ final class RestoreTarget {
     private var session: Session?
     private var snapshotID: UInt64 = 0
 
+    let context: NodeContext
+    private let links: Links
+    private let replicas: Replicas
+    private let snapshotReceiver: SnapshotReceiver
+
+    init(_ context: NodeContext, _ links: Links, _ replicas: Replicas, _ snapshotReceiver: SnapshotReceiver) {
+        self.context = context
+        self.links = links
+        self.replicas = replicas
+        self.snapshotReceiver = snapshotReceiver
+    }
+
     /// Whether the restore will bring this run, so that no peer is asked for it.
     func brings(_ run: RunName) -> Bool { session?.request.base.runs.contains(run) ?? false }
 
-    func serve(_ request: RestoreRequest, _ address: ReplyAddress, in engine: Engine) throws(WireError) {
-        if let other = session?.address { engine.refuse(other, shard: .directory, .overloaded) }
+    func serve(_ request: RestoreRequest, _ address: ReplyAddress) throws(WireError) {
+        if let other = session?.address { replicas.refuse(other, shard: .directory, .overloaded) }
         session = nil
-        guard let group = replica(for: request, address, in: engine) else { return }
+        guard let group = replica(for: request, address) else { return }
         switch request.part {
         case .base: break
         case .checkpoint:
             var reader = WireReader(request.bytes.bytes)
             let (sent, bytes) = try SnapshotChunk.decode(&reader)
             var chunk = sent
-            if chunk.offset == 0 { snapshotID = engine.token() }
+            if chunk.offset == 0 { snapshotID = context.token() }
             (chunk.shard, chunk.id) = (group.shard, snapshotID)
-            engine.snapshotReceiver.receive(chunk, bytes, from: engine.me, ReplyAddress.nobody.connection, in: engine)
+            snapshotReceiver.receive(chunk, bytes, from: me, ReplyAddress.nobody.connection)
         case .entries(let index):
             let entries = try Piece.entries(in: request.bytes, after: index, term: request.term)
             if index == group.raft.commit {
-                engine.raft(of: group) { $0.restore(entries, &$1) }
-            } else if let gap = gap(in: group, request, in: engine), gap.from == index.next {
-                engine.log.appendRepair(entries.filter { gap.contains($0.index) }, shard: group.shard)
+                replicas.raft(of: group) { $0.restore(entries, &$1) }
+            } else if let gap = gap(in: group, request), gap.from == index.next {
+                replicas.log.appendRepair(entries.filter { gap.contains($0.index) }, shard: group.shard)
             }
         case .run(let name, let offset):
-            guard let repair = engine.runs.repair, repair.name == name, repair.wantedOffset == offset else { break }
+            guard let repair = replicas.runs.repair, repair.name == name, repair.wantedOffset == offset else { break }
             repair.take(request.bytes.bytes)
         }
-        session = Session(request: request, heardAt: engine.now, written: engine.log.appendedThrough, address: address)
+        session = Session(request: request, heardAt: now, written: replicas.log.appendedThrough, address: address)
     }
 
-    /// Refuses the request if there is none.
-    private func replica(for request: RestoreRequest, _ address: ReplyAddress, in engine: Engine) -> Group? {
-        let (shard, group) = (request.end.shard, engine.groups[request.end.shard])
-        if !engine.isRunning || engine.isDiskFull {
-            engine.refuse(address, shard: .directory, engine.isDiskFull ? .diskFull : .unavailable)
-        } else if request.node != engine.me.node || request.epoch != engine.map.epoch
+    /// The replica that waits for this restore. If there is none, the request is refused.
+    private func replica(for request: RestoreRequest, _ address: ReplyAddress) -> Group? {
+        let (shard, group) = (request.end.shard, replicas.groups[request.end.shard])
+        if phase != .running || replicas.isDiskFull {
+            replicas.refuse(address, shard: .directory, replicas.isDiskFull ? .diskFull : .unavailable)
+        } else if request.node != me.node || request.epoch != context.map.epoch
             || group?.raft.mayGoOnAlone != true
         {
             let message = "no replica of shard \(shard) waits here for the recovery of epoch \(request.epoch)"
-            engine.refuse(address, shard: .directory, .unauthorised, message: message)
+            replicas.refuse(address, shard: .directory, .unauthorised, message: message)
         } else {
             return group
         }
@@ -72,45 +84,45 @@ final class RestoreTarget {
     }
 
     /// Replies as soon as the replica wants more. Call it after the entries of a loop iteration are applied.
-    func goOn(in engine: Engine) {
+    func replyIfDue() {
         guard let current = session else { return }
-        if engine.now - current.heardAt >= Self.timeout, current.address == nil { session = nil }
+        if now - current.heardAt >= Self.timeout, current.address == nil { session = nil }
         guard let address = current.address else { return }
-        guard let group = replica(for: current.request, address, in: engine) else { return session = nil }
-        let wanted = wanted(by: group, current, in: engine)
-        guard wanted != .base || engine.now - current.heardAt >= Self.longestWait else { return }
-        engine.send(
+        guard let group = replica(for: current.request, address) else { return session = nil }
+        let wanted = wanted(by: group, current)
+        guard wanted != .base || now - current.heardAt >= Self.longestWait else { return }
+        links.send(
             RestoreReply(applied: group.appliedEnd, isDone: wanted == nil, wanted: wanted ?? .base), to: address)
         if wanted == nil { session = nil } else { session?.address = nil }
     }
 
     /// `.base` = the replica is busy; `nil` = it has everything.
-    private func wanted(by group: Group, _ session: Session, in engine: Engine) -> BackupPart? {
+    private func wanted(by group: Group, _ session: Session) -> BackupPart? {
         let base = session.request.base
-        guard group.applied >= group.commit, engine.isLogBegun(of: group),
-            engine.unsyncedBytes < Limits.maximumUnsyncedBytes / 2
+        guard group.applied >= group.commit, replicas.isLogBegun(of: group),
+            replicas.unsyncedBytes < Limits.maximumUnsyncedBytes / 2
         else { return .base }
         if group.applied < base.checkpoint {
-            let offset = engine.snapshotReceiver.wantedOffset(of: group.shard, at: base.checkpoint)
+            let offset = snapshotReceiver.wantedOffset(of: group.shard, at: base.checkpoint)
             return offset.map { .checkpoint(base.checkpoint, offset: $0) } ?? .base
         }
         if group.applied < session.request.end.index { return .entries(after: group.applied) }
-        guard engine.log.syncedThrough >= session.written else { return .base }
-        if let gap = gap(in: group, session.request, in: engine) { return .entries(after: gap.from.previous) }
+        guard replicas.log.syncedThrough >= session.written else { return .base }
+        if let gap = gap(in: group, session.request) { return .entries(after: gap.from.previous) }
         guard let shard = group.clearing else { return nil }
         for kind in RunKind.allCases { shard.runs(kind).adopt(base.runs) }
         guard base.runs.contains(where: { shard.runs($0.kind).awaitsRepair($0) }) else { return nil }
-        engine.runs.continueRepairs(now: engine.now)
-        guard let repair = engine.runs.repair, brings(repair.name), let offset = repair.wantedOffset else {
+        replicas.runs.continueRepairs(now: now)
+        guard let repair = replicas.runs.repair, brings(repair.name), let offset = repair.wantedOffset else {
             return .base
         }
         return .run(repair.name, offset: offset)
     }
 
     /// The first entries of the kept days that lie before the log's start, and that the backup has.
-    private func gap(in group: Group, _ request: RestoreRequest, in engine: Engine) -> IndexRange? {
+    private func gap(in group: Group, _ request: RestoreRequest) -> IndexRange? {
         let first = request.base.first
-        return group.clearing.flatMap { engine.missingEntries(of: $0).first { $0.through >= first } }
+        return group.clearing.flatMap { replicas.missingEntries(of: $0).first { $0.through >= first } }
             .map { IndexRange(from: max($0.from, first), through: $0.through) }
     }
 }

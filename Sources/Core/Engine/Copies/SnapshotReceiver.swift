@@ -11,10 +11,10 @@ import SuanpanWire
 ///  last chunk ──▶ ledger complete ──▶ header, sync, rename: the file is a checkpoint now ──▶ durable
 ///             ──▶ the log starts after the snapshot, Raft knows it, the new ledger is used ──▶ installed
 /// ```
-/// Until the checkpoint is durable, the group does not change. After a later crash, recovery finds the checkpoint and
+/// Until the checkpoint is durable, the group does not change. After a later crash, the log replay finds the checkpoint and
 /// starts from it, even if the old log contradicts it. The work is divided among the chunks, so that no iteration of
 /// the event loop takes long.
-final class SnapshotReceiver {
+final class SnapshotReceiver: NodePart {
     private static let timeout = MonotonicTime.Span.seconds(30)
 
     private struct Transfer {
@@ -35,6 +35,18 @@ final class SnapshotReceiver {
 
     private var transfer: Transfer?
 
+    let context: NodeContext
+    private let links: Links
+    private let replicas: Replicas
+    private let budget: CopyBudget
+
+    init(_ context: NodeContext, _ links: Links, _ replicas: Replicas, _ budget: CopyBudget) {
+        self.context = context
+        self.links = links
+        self.replicas = replicas
+        self.budget = budget
+    }
+
     var isIdle: Bool { transfer == nil }
     /// The shard whose snapshot is arriving.
     var shard: ShardID? { transfer?.shard }
@@ -48,148 +60,138 @@ final class SnapshotReceiver {
     }
 
     func receive(
-        _ chunk: SnapshotChunk, _ bytes: UnsafeRawBufferPointer, from replica: ReplicaID, _ connection: ConnectionID,
-        in engine: Engine
+        _ chunk: SnapshotChunk, _ bytes: UnsafeRawBufferPointer, from replica: ReplicaID, _ connection: ConnectionID
     ) {
-        guard let group = engine.groups[chunk.shard],
+        guard let group = replicas.groups[chunk.shard],
             !group.comparison.disputes.contains(where: { $0.node == replica.node })
-        else { return respond(chunk, .refused, replica, in: engine) }
-        guard wants(chunk.head, group, in: engine) else {
+        else { return respond(chunk, .refused, replica) }
+        guard wants(chunk.head, group) else {
             // This replica has overtaken the snapshot. The transfer ends now, so that another transfer can start.
             if let transfer, transfer.content.first.id == chunk.id, !transfer.isReceived {
-                return dropOvertaken(in: engine)
+                return dropOvertaken()
             }
-            return respond(chunk, .refused, replica, in: engine)
+            return respond(chunk, .refused, replica)
         }
         if let transfer, transfer.content.first.id != chunk.id || transfer.connection != connection {
             // Another node sends a snapshot, or the same node starts again. A snapshot that has arrived completely is
             // not replaced.
             let isReplaceable = !transfer.isReceived && (transfer.from == replica || transfer.shard == chunk.shard)
-            guard isReplaceable, chunk.offset == 0 else { return respond(chunk, .refused, replica, in: engine) }
-            forget(in: engine)
+            guard isReplaceable, chunk.offset == 0 else { return respond(chunk, .refused, replica) }
+            forget()
         }
         if transfer == nil {
-            guard chunk.offset == 0, chunk.stateBytes + chunk.indexBytes <= engine.freeBytes ?? .max else {
-                return respond(chunk, .refused, replica, in: engine)
+            guard chunk.offset == 0, chunk.stateBytes + chunk.indexBytes <= replicas.freeBytes ?? .max else {
+                return respond(chunk, .refused, replica)
             }
             transfer = Transfer(
-                from: replica, connection: connection, content: ReceivedSnapshot(first: chunk), heardAt: engine.now)
-            engine.log.beginSnapshot(
+                from: replica, connection: connection, content: ReceivedSnapshot(first: chunk), heardAt: now)
+            replicas.log.beginSnapshot(
                 shard: chunk.shard, index: chunk.head.index,
                 sectionBytes: chunk.indexBytes > 0 ? [chunk.stateBytes, chunk.indexBytes] : [chunk.stateBytes],
-                ops: &engine.effects.disk)
+                ops: &context.effects.disk)
         }
         guard transfer!.content.isContinued(by: chunk), crc32c(bytes) == chunk.checksum else {
-            if transfer?.isReceived == false { forget(in: engine) }
-            return respond(chunk, .refused, replica, in: engine)
+            if transfer?.isReceived == false { forget() }
+            return respond(chunk, .refused, replica)
         }
-        transfer!.heardAt = engine.now
+        transfer!.heardAt = now
         do throws(CheckpointError) {
-            try transfer!.content.take(bytes, engine.configuration)
+            try transfer!.content.take(bytes, context.configuration)
         } catch {
-            return drop("\(error)", refuse: true, in: engine)
+            return drop("\(error)", refuse: true)
         }
-        engine.noteCopied(bytes.count)
-        engine.log.appendSnapshot(bytes, ops: &engine.effects.disk)
+        budget.spend(bytes.count, rate: replicas.copyRate, now: now)
+        replicas.log.appendSnapshot(bytes, ops: &context.effects.disk)
     }
 
     /// The received bytes are written, so the sender may continue.
-    func written(_ shard: ShardID, _ index: LogIndex, _ bytes: UInt64, in engine: Engine) {
+    func written(_ shard: ShardID, _ index: LogIndex, _ bytes: UInt64) {
         guard let current = transfer, current.shard == shard, current.head.index == index else { return }
         transfer!.written = bytes
-        respond(current.content.first, .received, current.from, received: bytes, in: engine)
-        finish(in: engine)
+        respond(current.content.first, .received, current.from, received: bytes)
+        finish()
     }
 
-    func unwritten(_ shard: ShardID, _ index: LogIndex, _ error: DiskError, in engine: Engine) {
+    func unwritten(_ shard: ShardID, _ index: LogIndex, _ error: DiskError) {
         guard let transfer, transfer.shard == shard, transfer.head.index == index else { return }
-        drop("it cannot be written: \(error)", refuse: true, in: engine)
+        drop("it cannot be written: \(error)", refuse: true)
     }
 
     /// Whether the snapshot is newer than this replica's state and checkpoints, and can be used.
-    private func wants(_ head: SnapshotHead, _ group: Group, in engine: Engine) -> Bool {
-        engine.fits(head, group) && engine.log.checkpoints(of: group.shard).allSatisfy { $0.index < head.index }
+    private func wants(_ head: SnapshotHead, _ group: Group) -> Bool {
+        replicas.fits(head, group) && replicas.log.checkpoints(of: group.shard).allSatisfy { $0.index < head.index }
     }
 
     // MARK: Installation
 
     /// Turns the received snapshot into a checkpoint. If the group is writing another checkpoint, the snapshot waits
     /// for it.
-    func finish(in engine: Engine) {
+    func finish() {
         guard let current = transfer, current.isReceived, current.written == current.content.totalBytes,
-            !current.isFinishing, let group = engine.groups[current.shard], !group.isCheckpointing,
+            !current.isFinishing, let group = replicas.groups[current.shard], !group.isCheckpointing,
             group.waitingCheckpoint == nil
         else { return }
-        guard wants(current.head, group, in: engine) else { return dropOvertaken(in: engine) }
+        guard wants(current.head, group) else { return dropOvertaken() }
         transfer!.isFinishing = true
         group.isCheckpointing = true
-        engine.log.finishSnapshot(at: current.head, ops: &engine.effects.disk)
+        replicas.log.finishSnapshot(at: current.head, ops: &context.effects.disk)
     }
 
     /// A checkpoint is durable. If it is the snapshot, the group uses the snapshot's state from now on.
-    func checkpointDurable(_ group: Group, _ index: LogIndex, in engine: Engine) {
+    func checkpointDurable(_ group: Group, _ index: LogIndex) {
         guard let current = transfer, current.isFinishing, current.shard == group.shard, current.head.index == index,
             let ledger = current.content.ledger
         else { return }
         let head = current.head
         // The replica may have overtaken the snapshot in the meantime. Then it keeps its own ledger.
-        guard engine.fits(head, group) else { return dropOvertaken(in: engine) }
-        let isRestored = group.lacksState
-        group.install(ledger, head)
-        engine.learn(group.ledger.windowState)
-        if isRestored { engine.emit(.stateRestored, of: group.shard, ["index": "\(head.index)"]) }
-        engine.beginLog(of: group, behind: head)
-        if let shard = group.clearing {
-            engine.subscriptions.fallBehind(shard)
-            engine.updateRuns(of: shard)
-        }
+        guard replicas.fits(head, group) else { return dropOvertaken() }
+        replicas.install(ledger, head, in: group)
         transfer = nil
-        engine.emit(.snapshotApplied, of: group.shard, ["index": "\(head.index)"])
-        respond(current.content.first, .installed, current.from, received: current.content.received, in: engine)
+        context.emit(.snapshotApplied, of: group.shard, ["index": "\(head.index)"])
+        respond(current.content.first, .installed, current.from, received: current.content.received)
     }
 
-    func checkpointFailed(_ group: Group, _ index: LogIndex, in engine: Engine) {
+    func checkpointFailed(_ group: Group, _ index: LogIndex) {
         guard let transfer, transfer.isFinishing, transfer.shard == group.shard, transfer.head.index == index
         else { return }
-        drop("it could not be written", refuse: true, in: engine)
+        drop("it could not be written", refuse: true)
     }
 
     // MARK: End of a transfer
 
     /// This replica has applied more entries than the snapshot includes.
-    private func dropOvertaken(in engine: Engine) {
+    private func dropOvertaken() {
         RareEvent.snapshotOvertaken.happened()
-        drop("this replica has caught up without it", refuse: true, in: engine)
+        drop("this replica has caught up without it", refuse: true)
     }
 
     /// Ends a transfer if its sender is silent for too long.
-    func watch(in engine: Engine) {
-        guard let transfer, !transfer.isReceived, engine.now - transfer.heardAt >= Self.timeout else { return }
-        drop("the sender fell silent", refuse: false, in: engine)
+    func watch() {
+        guard let transfer, !transfer.isReceived, now - transfer.heardAt >= Self.timeout else { return }
+        drop("the sender fell silent", refuse: false)
     }
 
-    func connectionEnded(_ connection: ConnectionID, _ why: String, in engine: Engine) {
+    func connectionEnded(_ connection: ConnectionID, _ why: String) {
         guard let transfer, transfer.connection == connection, !transfer.isReceived else { return }
-        drop(why, refuse: false, in: engine)
+        drop(why, refuse: false)
     }
 
-    private func drop(_ why: String, refuse: Bool, in engine: Engine) {
+    private func drop(_ why: String, refuse: Bool) {
         guard let dropped = transfer else { return }
-        forget(in: engine)
-        engine.emit(.snapshotDropped, of: dropped.shard, ["reason": why])
-        if refuse { respond(dropped.content.first, .refused, dropped.from, in: engine) }
+        forget()
+        context.emit(.snapshotDropped, of: dropped.shard, ["reason": why])
+        if refuse { respond(dropped.content.first, .refused, dropped.from) }
     }
 
-    private func forget(in engine: Engine) {
+    private func forget() {
         transfer = nil
-        engine.log.dropSnapshot(ops: &engine.effects.disk)
+        replicas.log.dropSnapshot(ops: &context.effects.disk)
     }
 
     private func respond(
-        _ chunk: SnapshotChunk, _ status: SnapshotReply.Status, _ replica: ReplicaID, received: UInt64 = 0,
-        in engine: Engine
+        _ chunk: SnapshotChunk, _ status: SnapshotReply.Status, _ replica: ReplicaID, received: UInt64 = 0
     ) {
         let reply = SnapshotReply(shard: chunk.shard, status: status, id: chunk.id, received: received)
-        engine.sendFrame(.snapshotReply, to: replica.node) { reply.encode(into: &$0) }
+        links.sendFrame(.snapshotReply, to: replica.node) { reply.encode(into: &$0) }
     }
 }

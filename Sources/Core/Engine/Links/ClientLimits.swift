@@ -24,16 +24,13 @@ struct ClientLimits {
     }
 }
 
-extension Engine {
-    /// The shared slots that clients have taken.
-    package var clientCount: Int { clientLimits.used }
-
+extension Links {
     /// Gives a new connection of a client a slot.
     ///
     /// - Parameter limit: how many connections the clients of this node may have together.
     /// - Returns: the connection that is refused and closed for lack of a slot: the new one, or an idle one of an
     ///   account that holds more.
-    package func admit(_ id: ConnectionID, limit: Int) -> ConnectionID? {
+    func admit(_ id: ConnectionID, limit: Int) -> ConnectionID? {
         guard let new = connections[id] else { return nil }
         new.hasSlot = true
         clientLimits.add(1, to: new.account)

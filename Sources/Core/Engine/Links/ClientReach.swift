@@ -68,19 +68,19 @@ struct Redirects {
     static let most = 256
     private static let span = MonotonicTime.Span.seconds(1)
 
-    private var runs: [ParticipantID: (first: MonotonicTime, last: MonotonicTime)] = [:]
+    private var retries: [ParticipantID: (first: MonotonicTime, last: MonotonicTime)] = [:]
     /// The accounts that have kept retrying for a second, as of the last `review`.
     private(set) var lasting: [ParticipantID] = []
 
     mutating func add(_ account: ParticipantID, now: MonotonicTime) {
-        let first = runs[account].flatMap { now - $0.last < Self.span ? $0.first : nil }
-        runs[account] = (first ?? now, now)
+        let first = retries[account].flatMap { now - $0.last < Self.span ? $0.first : nil }
+        retries[account] = (first ?? now, now)
     }
 
     /// Call this once a second.
     mutating func review(now: MonotonicTime) {
-        runs = runs.filter { now - $0.value.last < Self.span }
-        let accounts = runs.filter { $0.value.last - $0.value.first >= Self.span }.keys
+        retries = retries.filter { now - $0.value.last < Self.span }
+        let accounts = retries.filter { $0.value.last - $0.value.first >= Self.span }.keys
         lasting = Array(accounts.sorted().prefix(Self.most))
     }
 }
@@ -90,7 +90,7 @@ extension Connection {
     var accountID: ParticipantID { authority.participants.first ?? .none }
 }
 
-extension Engine {
+extension Links {
     /// Runs once a second.
     func watchClientReach() {
         for peer in peers { peer.redirects.review(now: now) }
@@ -100,8 +100,8 @@ extension Engine {
         let wasUnreached = clientReach.isUnreached
         clientReach.evaluate(redirected: peers.flatMap { $0.notice?.redirected ?? [] }, now: now)
         guard clientReach.isUnreached != wasUnreached else { return }
-        if wasUnreached { return emit(.leadsForClientsAgain) }
-        emit(
+        if wasUnreached { return context.emit(.leadsForClientsAgain) }
+        context.emit(
             .unreachedByClients,
             [
                 "accounts": "\(clientReach.missedAccounts)",

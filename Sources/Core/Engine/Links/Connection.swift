@@ -63,3 +63,14 @@ package struct ReplyAddress: Sendable {
     static let nobody = ReplyAddress(connection: ConnectionID(slot: 0, generation: 0), request: 0)
     var isNobody: Bool { connection == Self.nobody.connection }
 }
+
+/// A request whose records are in an entry: where to send the reply, and how many of the entry's decisions belong to
+/// it.
+struct PendingRequest {
+    var reply: ReplyAddress
+    var count: Int
+    /// The request's size. It counts towards the limit of the connection's pending bytes.
+    var bytes: Int
+    /// Whose share of the limits the request uses; `nil` for records that a leader has written itself.
+    var account: Account?
+}

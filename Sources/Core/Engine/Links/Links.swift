@@ -1,63 +1,81 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-/// Accepts connections, reads requests from them, and sends replies and refusals.
-extension Engine {
-    // MARK: Inputs
+/// The connections of a node to its clients and peers, and which node leads each shard. It is the lowest of the five
+/// owners: it greets, sends and refuses, and knows nothing of logs or ledgers.
+final class Links: NodePart {
+    /// Who has introduced itself with a hello, if other owners must know.
+    enum Arrival {
+        /// `replaced` is the peer's earlier connection, which is closing now.
+        case peer(Peer, replaced: ConnectionID?)
+        /// A node that lacks a map, and perhaps an incarnation.
+        case newcomer(NodeID, ReplicaID?)
+    }
+
+    let context: NodeContext
+    let topologyDigest: TopologyDigest
+    private(set) var connections = ConnectionTable()
+    var clientLimits = ClientLimits()
+    var clientReach: ClientReach
+    var peers: [Peer]
+    var leaders: LeaderTable
+    var linkWatch = LinkWatch()
+
+    init(_ context: NodeContext) {
+        self.context = context
+        topologyDigest = TopologyDigest(context.map)
+        clientReach = ClientReach(now: context.now)
+        leaders = LeaderTable(shards: context.configuration.topology.placements.count)
+        let nodes = context.map.topology.nodes.map(\.id)
+        let others = nodes.filter { $0 != context.me.node }
+        peers = others == nodes ? [] : others.map { Peer(node: $0, now: context.now) }
+    }
+
+    /// Runs once a second.
+    func watch() {
+        watchClientReach()
+        watchConnections()
+    }
+
+    // MARK: Connections
 
     /// A TLS connection is ready, and its certificate has been checked.
     /// - Parameter dialled: the peer to which this node opened the connection; `nil` if the other side opened it.
-    package func opened(authority: Authority, dialled: NodeID?, now: MonotonicTime) -> ConnectionID {
+    func opened(authority: Authority, dialled: NodeID?, now: MonotonicTime) -> ConnectionID {
         let connection = connections.add(authority: authority, dialled: dialled, now: now)
-        metrics.connectionsOpened += 1
+        context.metrics.connectionsOpened += 1
         if dialled != nil { sendHello(connection, as: .peer) }
         return connection.id
     }
 
-    /// Decrypted bytes have arrived on a connection. The engine reads them in place, and does not need them after this
-    /// call.
-    package func received(_ bytes: UnsafeRawBufferPointer, on id: ConnectionID, now: MonotonicTime) {
-        advance(to: now)
-        guard phase != .failed, let connection = connections[id], !connection.isClosing else { return }
-        metrics.bytesReceived += UInt64(bytes.count)
-        connection.heardAt = self.now
-        let error = connection.decoder.feed(bytes) { header, payload in
-            connection.frameBegan = nil
-            guard !connection.isClosing else { return }
-            dispatch(header, payload, connection)
-        }
-        if let error {
-            metrics.malformedFrames += 1
-            refuseAndClose(connection, error.refusal, "\(error)")
-        }
-        if connection.decoder.pendingBytes > 0, connection.frameBegan == nil { connection.frameBegan = self.now }
-    }
-
-    /// Bytes that this connection keeps in memory: a frame that has not arrived whole, and output of this loop
-    /// iteration.
-    package func unfinishedBytes(on id: ConnectionID) -> Int {
-        connections[id].map { $0.decoder.pendingBytes + $0.output.byteCount } ?? 0
-    }
-
-    /// A connection has ended. Its open payments are still decided, but their replies cannot be delivered, and no
-    /// originals are read for them. The client sends the same requests again.
-    package func closed(_ id: ConnectionID, now: MonotonicTime) {
-        advance(to: now)
-        guard phase != .failed, let connection = connections[id] else { return }
+    /// Forgets a connection that has ended.
+    func closed(_ connection: Connection) {
         connections.remove(connection)
         releaseSlot(of: connection)
-        metrics.connectionsClosed += 1
-        if connection.decoder.pendingBytes > 0 { metrics.truncatedFrames += 1 }
-        subscriptions.ended(connection)
-        clientReach.note(connection, now: self.now)
-        if case .peer(let replica) = connection.kind { peerClosed(replica.node, connection) }
+        context.metrics.connectionsClosed += 1
+        if connection.decoder.pendingBytes > 0 { context.metrics.truncatedFrames += 1 }
+        clientReach.note(connection, now: now)
+    }
+
+    /// Closes a connection gracefully. The other side does not take its end for a failure of this node.
+    func sayGoodbye(to connection: Connection) {
+        connection.output.write { $0.frame(.goodbye, request: 0) { _ in } }
+        markDirty(connection)
+        context.effects.close.append(connection.id)
+    }
+
+    /// Closes a connection gracefully, and ignores what still arrives on it.
+    func dismiss(_ connection: Connection) {
+        guard !connection.isClosing else { return }
+        connection.isClosing = true
+        sayGoodbye(to: connection)
     }
 
     /// Returns the bytes that wait to be sent on a connection, and removes them from the queue.
-    package func takeOutput(_ id: ConnectionID) -> [OutputQueue.Part] {
+    func takeOutput(_ id: ConnectionID) -> [OutputQueue.Part] {
         guard let connection = connections[id] else { return [] }
         connection.isDirty = false
-        metrics.bytesSent += UInt64(connection.output.byteCount)
+        context.metrics.bytesSent += UInt64(connection.output.byteCount)
         return connection.output.drain()
     }
 
@@ -66,7 +84,7 @@ extension Engine {
     func markDirty(_ connection: Connection) {
         guard !connection.isDirty else { return }
         connection.isDirty = true
-        effects.dirty.append(connection.id)
+        context.effects.dirty.append(connection.id)
     }
 
     /// Does nothing if the connection has ended.
@@ -76,29 +94,46 @@ extension Engine {
         markDirty(connection)
     }
 
+    /// - Parameter delay: how long the authorisations of the shard take, in milliseconds.
+    func send(
+        _ decisions: ArraySlice<Decision>, _ type: FrameType, of shard: ShardID, delay: UInt16 = 0,
+        to reply: ReplyAddress
+    ) {
+        guard let connection = connections[reply.connection] else { return }
+        if type == .submitReply { context.metrics.count(decisions) }
+        connection.output.write { writer in
+            decisions.withUnsafeBufferPointer {
+                Decisions.encode(type, request: reply.request, shard: shard, $0, responseDelay: delay, into: &writer)
+            }
+        }
+        markDirty(connection)
+    }
+
     /// Sends the reason and closes the connection. Everything else that the other side sends is ignored.
     func refuseAndClose(_ connection: Connection, _ code: RefusalCode, _ message: String, request: UInt64 = 0) {
         guard !connection.isClosing else { return }
         connection.isClosing = true
-        metrics.refused[Int(code.rawValue)] += 1
+        context.metrics.refused[Int(code.rawValue)] += 1
         send(Refusal(code, message: message), to: ReplyAddress(connection: connection.id, request: request))
-        effects.close.append(connection.id)
+        context.effects.close.append(connection.id)
         noteAbsence(connection, "refused by this node: \(message)")
-        emit(.connectionRefused, ["reason": code.name, "detail": message, "client": connection.authority.summary])
+        context.emit(
+            .connectionRefused, ["reason": code.name, "detail": message, "client": connection.authority.summary])
     }
 
+    /// - Parameter leader: the node that the client should try next; `nil` = not known.
     func refuse(
         _ reply: ReplyAddress, shard: ShardID, _ code: RefusalCode, inDoubt: Bool = false, record: Int? = nil,
-        message: String = ""
+        message: String = "", leader: NodeID?
     ) {
-        metrics.refused[Int(code.rawValue)] += 1
+        context.metrics.refused[Int(code.rawValue)] += 1
         var refusal = Refusal(code, inDoubt: inDoubt, shard: shard, record: record, message: message)
-        if code == .notLeader || code == .unavailable, let leader = leader(of: shard) {
+        if let leader {
             refusal.leader = leader
             if code == .notLeader, let client = connections[reply.connection] {
                 peer(leader)?.redirects.add(client.accountID, now: now)
             }
-            if let node = map.topology.node(leader) {
+            if let node = context.map.topology.node(leader) {
                 refusal.leaderAddress = "\(node.address):\(node.port)"
             }
         }
@@ -111,73 +146,44 @@ extension Engine {
         send(refusal, to: reply)
     }
 
-    /// The node to which a refusal sends the client; `nil` = not known.
-    private func leader(of shard: ShardID) -> NodeID? {
-        guard let known = leaders[shard] else { return nil }
-        guard let group = groups[shard] else { return known.node }
-        // A new leader names itself to those who have waited for the end of its election.
-        if known.node == me.node { return group.isReady ? me.node : nil }
-        // After this replica has lost its leader, `leaders` names that one until there is a new one.
-        return group.raft.leader != nil || known.term > group.raft.term ? known.node : nil
-    }
-
-    /// Refuses a request that was already accepted. The request no longer counts towards the connection's limits.
-    func refuse(_ request: PendingRequest, shard: ShardID, _ code: RefusalCode, inDoubt: Bool = false) {
-        if request.reply.isNobody { return }
-        release(request)
-        refuse(request.reply, shard: shard, code, inDoubt: inDoubt)
-    }
-
+    /// The request no longer counts towards the limits of its connection.
     func release(_ request: PendingRequest) {
         guard let connection = connections[request.reply.connection] else { return }
         connection.pendingRequests -= 1
         connection.pendingBytes -= request.bytes
     }
 
-    /// Ends a connection whose certificate is not trusted any more.
-    package func distrust(_ id: ConnectionID, why: String) {
-        guard let connection = connections[id] else { return }
-        refuseAndClose(connection, .unauthorised, why)
-    }
-
     /// Another node ends its connection to this one, and says why.
     func heardRefusal(_ refusal: Refusal, of peer: NodeID, _ connection: Connection) {
         if refusal.code == .wrongCluster { self.peer(peer)?.hasOtherTopology = true }
         noteAbsence(connection, "refuses this node: \(refusal.message)")
-        emit(.refusedByPeer, ["peer": "\(peer)", "reason": refusal.code.name, "detail": refusal.message])
-        effects.close.append(connection.id)
+        context.emit(.refusedByPeer, ["peer": "\(peer)", "reason": refusal.code.name, "detail": refusal.message])
+        context.effects.close.append(connection.id)
     }
 
-    // MARK: Dispatch
+    // MARK: Handshake
 
-    private func dispatch(_ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ connection: Connection) {
-        do throws(WireError) {
-            switch connection.kind {
-            case .handshake:
-                if header.type == .refusal, let peer = connection.dialled {
-                    return heardRefusal(try Refusal.decode(body), of: peer, connection)
-                }
-                guard header.type == .hello else {
-                    return refuseAndClose(connection, .malformed, "the first frame must be a hello, not \(header.type)")
-                }
-                receiveHello(connection, try Hello.decode(body))
-            case .client: try dispatchClient(header, body, connection)
-            case .peer(let replica): try dispatchPeer(header, body, connection, replica)
-            case .outsider:
-                guard header.type == .clusterMap else { return }
-                receive(try ClusterMap.decode(body), on: connection)
-                dismiss(connection)
-            }
-        } catch {
-            metrics.malformedFrames += 1
-            refuseAndClose(connection, .malformed, "\(header.type): \(error)", request: header.request)
+    /// Takes the first frame of a connection. Returns `nil` for a client, and for a connection that is refused.
+    func greet(_ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ connection: Connection) throws(WireError)
+        -> Arrival?
+    {
+        if header.type == .hello { return receiveHello(connection, try Hello.decode(body)) }
+        guard header.type == .refusal, let peer = connection.dialled else {
+            return turnAway(connection, .malformed, "the first frame must be a hello, not \(header.type)")
         }
+        heardRefusal(try Refusal.decode(body), of: peer, connection)
+        return nil
+    }
+
+    private func turnAway(_ connection: Connection, _ code: RefusalCode, _ message: String) -> Arrival? {
+        refuseAndClose(connection, code, message)
+        return nil
     }
 
     private func sendHello(_ connection: Connection, as side: Hello.Side) {
-        let cluster = configuration.topology.cluster
+        let cluster = context.configuration.topology.cluster
         let hello = Hello(
-            cluster: cluster, side: side, replica: me, name: "suanpan node \(me)", mapNumber: map.number,
+            cluster: cluster, side: side, replica: me, name: "suanpan node \(me)", mapNumber: context.map.number,
             digest: topologyDigest
         )
         send(hello, to: ReplyAddress(connection: connection.id, request: 0))
@@ -197,41 +203,42 @@ extension Engine {
         }
     }
 
-    private func receiveHello(_ connection: Connection, _ hello: Hello) {
-        let cluster = configuration.topology.cluster
+    private func receiveHello(_ connection: Connection, _ hello: Hello) -> Arrival? {
+        let cluster = context.configuration.topology.cluster
         guard hello.cluster == cluster else {
-            return refuseAndClose(connection, .wrongCluster, "hello of cluster \(hello.cluster); this is \(cluster)")
+            return turnAway(connection, .wrongCluster, "hello of cluster \(hello.cluster); this is \(cluster)")
         }
-        if let error = hello.versionError { return refuseAndClose(connection, .unsupportedVersion, error) }
+        if let error = hello.versionError { return turnAway(connection, .unsupportedVersion, error) }
         if hello.side == .newcomer { return meetNewcomer(hello, connection) }
         if let error = topologyError(hello) {
             if let node = connection.authority.node { peer(node)?.hasOtherTopology = true }
-            return refuseAndClose(connection, .wrongCluster, error)
+            return turnAway(connection, .wrongCluster, error)
         }
         switch hello.side {
         case .client:
             guard connection.dialled == nil else {
-                return refuseAndClose(connection, .malformed, "a peer sent the hello of a client")
+                return turnAway(connection, .malformed, "a peer sent the hello of a client")
             }
             connection.kind = .client
             sendHello(connection, as: .node)
+            return nil
         case .peer, .node, .newcomer:
             guard let replica = hello.replica, connection.authority.node == replica.node, replica.node != me.node,
                 connection.dialled == nil || connection.dialled == replica.node
             else {
-                return refuseAndClose(connection, .unauthorised, "hello as a node that the certificate does not name")
+                return turnAway(connection, .unauthorised, "hello as a node that the certificate does not name")
             }
             if connection.dialled == nil { sendHello(connection, as: .peer) }
-            peerOpened(replica, mapNumber: hello.mapNumber, connection)
+            return peerOpened(replica, mapNumber: hello.mapNumber, connection)
         }
     }
 
-    private func meetNewcomer(_ hello: Hello, _ connection: Connection) {
+    private func meetNewcomer(_ hello: Hello, _ connection: Connection) -> Arrival? {
         guard let node = connection.dialled, connection.authority.node == node, hello.replica?.node ?? node == node
-        else { return refuseAndClose(connection, .unauthorised, "a newcomer only replies to the node that dialled it") }
+        else { return turnAway(connection, .unauthorised, "a newcomer only replies to the node that dialled it") }
         connection.kind = .outsider
         noteAbsence(connection, "its disk is empty, and it waits for an incarnation")
-        planning.meet(node, as: hello.replica, on: connection, in: self)
+        return .newcomer(node, hello.replica)
     }
 }
 

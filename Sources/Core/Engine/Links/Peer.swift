@@ -45,7 +45,7 @@ final class Peer {
     /// False if the peer has said that its disk is full, or that clients do not reach it.
     var mayLead: Bool { notice.map { !$0.isDiskFull && !$0.isUnreached } ?? true }
     /// Whether its replica of a shard has all runs, as far as this node knows.
-    func isWhole(_ shard: ShardID) -> Bool { notice.map { !$0.lackingRuns.contains(shard) } ?? false }
+    func hasAllRuns(of shard: ShardID) -> Bool { notice.map { !$0.lackingRuns.contains(shard) } ?? false }
     /// The version of the directory that this peer has now. After it has lost its disk, that may be less than before.
     var directoryVersion: DirectoryVersion { notice?.directoryVersion ?? .zero }
 

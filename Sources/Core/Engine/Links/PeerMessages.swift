@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanLogStore
 import SuanpanWire
 
 /// A hash of a group's state after an entry.
@@ -100,5 +101,36 @@ struct NodeNotice: WireStruct, Equatable {
         try coder.list(&claims, countAs: UInt16.self, "claims", atMost: Limits.maximumShards + 1)
         try coder.list(&disputes, countAs: UInt16.self, "disputes", atMost: Int(UInt16.max))
         try coder.list(&forks, countAs: UInt16.self, "forks", atMost: Limits.maximumShards + 1)
+    }
+}
+
+/// How far a node's log was durable in one boot, which is one life of its process.
+struct DiskMark: WireStruct, Equatable {
+    var incarnation = Incarnation.zero
+    /// A random number of the boot.
+    var boot: UInt64 = 0
+    var synced = LogAddress.zero
+
+    static let blank = DiskMark()
+
+    mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&incarnation)
+        try coder.field(&boot)
+        try coder.field(&synced)
+    }
+}
+
+/// Requests a `RecallPage` from a shard's leader.
+struct RecallRequest: WireStruct {
+    var shard = ShardID(1)
+    var after = DirectoryVersion.zero
+    var position = 0
+
+    static let blank = RecallRequest()
+
+    mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&shard)
+        try coder.field(&after)
+        try coder.count(&position, "recalled records", atMost: Int(Int32.max))
     }
 }

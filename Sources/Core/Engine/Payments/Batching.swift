@@ -69,14 +69,3 @@ struct Batching {
         if uselessWaits == Self.uselessLimit { (loadedUntil, pausedUntil, uselessWaits) = (now, now + Self.pause, 0) }
     }
 }
-
-extension Engine {
-    /// `tick` is due at the next multiple of this time on the monotonic clock, so that it meets the heartbeats. The
-    /// time may become shorter in every loop iteration.
-    package var tickInterval: MonotonicTime.Span {
-        let isIdle =
-            phase == .running && !batching.isBusy(now) && !subscriptions.hasBacklog && !runs.isBuilding
-            && !scrubber.isHurried && groups.all.allSatisfy { $0.raft.leader != nil }
-        return isIdle ? Limits.idleTickInterval : Limits.tickInterval
-    }
-}

@@ -1,22 +1,23 @@
 import SuanpanClearingModel
 import SuanpanLedger
+import SuanpanRaft
 import SuanpanWire
 
 /// Reports what blocks payments or settlement in the groups that this node leads. Credits that have halted are in
 /// `windowStatus`.
-extension Engine {
+extension Payments {
     /// From this fill on, a table counts as full. Shares refuse single participants before the table has no row left.
     private static let fullRatio = 0.9
     /// In microseconds. A change of the leader alone can put ledger time ahead by twice `Limits.clockTolerance`.
     private static let aheadTolerance: UInt64 = 2_000_000
 
     /// Empty if nothing does, or if this node does not lead the group. O(participants + reservations).
-    package func blockers(of shard: ShardID) -> [Blocker] {
-        guard let group = groups[shard], group.isReady else { return [] }
+    func blockers(of shard: ShardID) -> [Blocker] {
+        guard let group = replicas.groups[shard], group.isReady else { return [] }
         // Everything else is only a consequence.
-        if group.awaitsDate(in: self) { return [clockAheadOfLog(of: group)] }
-        var found = group.clearing.map(blockers) ?? []
-        found += [forkBlocker(of: group), group.clearing?.rulesBlocker(now: now)].compactMap { $0 }
+        if group.awaitsDate(in: context) { return [replicas.clockAheadOfLog(of: group)] }
+        var found = leader(of: shard).map(blockers) ?? []
+        found += [replicas.forkBlocker(of: group), leader(of: shard)?.rulesBlocker].compactMap { $0 }
         if let ahead = ledgerAheadMicros(of: group), ahead > Self.aheadTolerance {
             found.append(
                 Blocker(
@@ -32,21 +33,22 @@ extension Engine {
         group.isReady ? max(group.lastLedgerTime, wall).rawValue - wall.rawValue : nil
     }
 
-    private func blockers(of shard: ClearingShard) -> [Blocker] {
+    private func blockers(of leader: ShardLeader) -> [Blocker] {
+        let shard = leader.replica
         func named(_ shards: [ShardID]) -> String {
             (shards.count == 1 ? "shard " : "shards ") + shards.map(\.description).joined(separator: " ")
         }
         var found: [Blocker] = []
-        if shard.sequence.recordRoom < Limits.maximumRecords {
+        if leader.sequence.recordRoom < Limits.maximumRecords {
             found.append(Blocker(.ordinalsUsedUp, "no ordinals are left for payments", do: Blocker.newCluster))
         }
-        if hasStoppedTimeouts(shard) {
+        if hasStoppedTimeouts(leader) {
             found.append(
                 Blocker(
                     .timeoutsStopped, "timeouts do not run, so money stays reserved",
-                    do: isDiskFull ? "free space on node \(me.node)" : "suanpan cluster logs \(me.node)"))
+                    do: replicas.isDiskFull ? "free space on node \(me.node)" : "suanpan cluster logs \(me.node)"))
         }
-        if shard.missingRunRecords > 0, wholePeers(of: shard.group).isEmpty {
+        if shard.missingRunRecords > 0, replicas.peersWithAllRuns(of: shard.group).isEmpty {
             found.append(
                 Blocker(
                     .runsMissing, "runs are missing or damaged, so some old ids and refunds are unavailable",
@@ -72,10 +74,58 @@ extension Engine {
     }
 
     /// Whether a payment is long overdue, although this leader has had the time to end it.
-    private func hasStoppedTimeouts(_ shard: ClearingShard) -> Bool {
-        guard now - (shard.group.leaderSince ?? now) >= WindowWatch.timeout else { return false }
-        let (time, timeout) = (shard.timeOfDeadlines(in: self).rawValue, WindowWatch.timeout.nanoseconds / 1_000)
-        return time > timeout && !shard.ledger.overdue(at: WallTime(time - timeout), atMost: 1).isEmpty
+    private func hasStoppedTimeouts(_ leader: ShardLeader) -> Bool {
+        guard now - (leader.group.leaderSince ?? now) >= WindowWatch.timeout else { return false }
+        let (time, timeout) = (leader.timeOfDeadlines().rawValue, WindowWatch.timeout.nanoseconds / 1_000)
+        return time > timeout && !leader.ledger.overdue(at: WallTime(time - timeout), atMost: 1).isEmpty
+    }
+
+    // MARK: Availability
+
+    /// Whether this node leads the shard, and has been unable to decide for two seconds.
+    func isStalled(_ shard: ShardID) -> Bool {
+        guard let group = replicas.groups[shard], group.isLeader else { return false }
+        let silence = group.clearing.flatMap { canDecide($0) ? nil : $0.availability.silence(now: now) }
+        return silence ?? stall(of: group) >= .seconds(2)
+    }
+
+    /// Whether this node leads the shard, and would decide a payment that came now.
+    func canDecide(_ shard: ClearingShard) -> Bool {
+        let group = shard.group
+        guard group.isReady, !replicas.isDiskFull, !shard.areRunsBehind, !shard.ledger.openDays.isEmpty,
+            now < shard.rules.paysUntil, group.mayStamp(in: context), stall(of: group) < .milliseconds(500)
+        else { return false }
+        return Quorum.outcome(of: group.raft.membership) { voter in
+            voter.node == me.node
+                || links.peer(voter.node)?.heardAt.map { now - $0 < ShardAvailability.longestGap } == true
+        } == .won
+    }
+
+    /// How long a leader has waited for its oldest entry that is not applied.
+    private func stall(of group: Group) -> MonotonicTime.Span {
+        now - ((group.isReady ? leader(of: group.shard)?.proposed.first?.entry.closedAt : group.leaderSince) ?? now)
+    }
+
+    /// Notes what keeps authorisations waiting: a leader that is stalled, or a follower that lags or has just fallen
+    /// silent. Runs at every heartbeat.
+    func watchDelays() {
+        for shard in replicas.groups.clearing where shard.isReady {
+            var isDelayed = false
+            for (position, other) in shard.group.comparison.others.enumerated() {
+                guard let heard = links.peer(other.node)?.heardAt else { continue }
+                if now - heard <= ShardAvailability.longestGap,
+                    shard.group.applied - other.claim.applied.index <= 2 * Limits.maximumInflightEntries
+                {
+                    shard.group.comparison.others[position].promptAt = now
+                } else if let promptAt = other.promptAt, now - promptAt < .seconds(2) {
+                    // After this time, its subscribers have left.
+                    isDelayed = true
+                }
+            }
+            if isDelayed || stall(of: shard.group) > ShardAvailability.longestGap {
+                shard.availability.noteDelay(now: now)
+            }
+        }
     }
 }
 

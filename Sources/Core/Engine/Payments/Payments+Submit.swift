@@ -4,113 +4,121 @@ import SuanpanWire
 
 /// The path of a payment through the leader. The leader checks the payment in the receive buffer, copies it once into
 /// the open entry, and replies when the entry is applied.
-extension Engine {
+extension Payments {
     func submit(_ submit: Submit, bytes: Int, _ reply: ReplyAddress, _ connection: Connection) {
-        guard let group = groups[submit.shard], let shard = group.clearing else {
-            return refuse(reply, shard: submit.shard, groups.isClearing(submit.shard) ? .notLeader : .wrongShard)
+        guard let group = replicas.groups[submit.shard], let shard = group.clearing else {
+            return replicas.refuse(
+                reply, shard: submit.shard, replicas.groups.isClearing(submit.shard) ? .notLeader : .wrongShard)
         }
-        guard shard.isReady else { return refuseAsFollower(reply, group) }
-        if phase != .running { return refuse(reply, shard: submit.shard, .shuttingDown) }
-        if isDiskFull {
+        guard let leader = leader(of: submit.shard) else { return replicas.refuseAsFollower(reply, group) }
+        if phase != .running { return replicas.refuse(reply, shard: submit.shard, .shuttingDown) }
+        if replicas.isDiskFull {
             RareEvent.diskFullRefused.happened()
             shard.availability.countRefused(submit.count, now: now)
-            return refuse(
+            return replicas.refuse(
                 reply, shard: submit.shard, .diskFull, message: "the node's disk is full: free space or move the leader"
             )
         }
         if let refused = check(submit, connection.authority) {
-            return refuse(reply, shard: submit.shard, refused.code, record: refused.record, message: refused.message)
+            return replicas.refuse(
+                reply, shard: submit.shard, refused.code, record: refused.record, message: refused.message)
         }
-        if refusesForDate(reply, group) { return shard.availability.countRefused(submit.count, now: now) }
+        if replicas.refusesForDate(reply, group) { return shard.availability.countRefused(submit.count, now: now) }
         if now >= shard.rules.paysUntil, submit.debitsAnew {
             shard.availability.countRefused(submit.count, now: now)
-            return refuse(reply, shard: submit.shard, .unavailable, message: "the shard waits for the directory")
+            return replicas.refuse(
+                reply, shard: submit.shard, .unavailable, message: "the shard waits for the directory")
         }
         let account = connection.account
         guard shard.queue.hasRoom(for: submit.count, of: account),
             connection.pendingRequests < Limits.connectionWindowRequests,
             connection.pendingBytes + bytes <= Limits.connectionWindowBytes, duplicateCheck.hasRoom(for: account),
-            !shard.areRunsBehind && !isFlooded(shard, by: account) || submit.onlyEndsPayments
+            !shard.areRunsBehind && !isFlooded(leader, by: account) || submit.onlyEndsPayments
         else {
             shard.availability.countRefused(submit.count, now: now)
-            return refuse(reply, shard: submit.shard, .overloaded)
+            return replicas.refuse(reply, shard: submit.shard, .overloaded)
         }
         shard.queue.add(submit.count, to: account)
         connection.pendingRequests += 1
         connection.pendingBytes += bytes
         let request = PendingRequest(reply: reply, count: submit.count, bytes: bytes, account: account)
-        admit(request, submit.records, RunSearch(shard))
+        admit(request, submit.records, RunSearch(shard), to: leader)
     }
 
     /// Whether full entries have waited long for the pipeline, and this account has its part in them. A sender that
     /// keeps to its limit (`Admission` in the client) never causes that. One that ignores it must not delay the others.
-    private func isFlooded(_ shard: ClearingShard, by account: Account) -> Bool {
-        guard shard.queue[account] >= Limits.maximumRecords / 4, let oldest = shard.closed.first else { return false }
+    private func isFlooded(_ leader: ShardLeader, by account: Account) -> Bool {
+        guard leader.replica.queue[account] >= Limits.maximumRecords / 4, let oldest = leader.closed.first else {
+            return false
+        }
         return now - oldest.entry.closedAt > .milliseconds(200)
     }
 
     /// Looks the records up, and puts them into the open entry together with their facts. If that needs the disk, the
     /// request waits, and later requests pass it. Then it comes here again.
-    private func admit(_ request: PendingRequest, _ records: UnsafeRawBufferPointer, _ search: RunSearch) {
+    private func admit(
+        _ request: PendingRequest, _ records: UnsafeRawBufferPointer, _ search: RunSearch, to leader: ShardLeader
+    ) {
         var search = search
         let shard = search.shard
-        guard shard.open.records + request.count <= shard.sequence.recordRoom else {
-            return refuse(
+        guard leader.open.records + request.count <= leader.sequence.recordRoom else {
+            return refuseQueued(
                 request, of: shard, .notSupported,
                 "shard \(shard.shard) has numbered the \(Ordinal.count) records that it can, and decides "
                     + "no more: continue in a new cluster with more shards; queries still work")
         }
-        if !shard.open.hasRoom(records: request.count, atMost: configuration.entryRecords) {
+        if !leader.open.hasRoom(records: request.count, atMost: context.configuration.entryRecords) {
             // Closing an entry stamps it with the time. A stamp from a wrong clock would make all later stamps wrong
             // too.
-            guard shard.group.mayStamp(in: self) else { return refuse(request, of: shard, .overloaded) }
-            shard.addWaitingSections(in: self)
-            shard.close(in: self)
+            guard shard.group.mayStamp(in: context) else { return refuseQueued(request, of: shard, .overloaded) }
+            leader.addWaitingSections()
+            leader.close()
         }
-        if shard.open.records == 0 { shard.sequence.horizon = max(shard.sequence.horizon, shard.horizons.due) }
-        if let earlier = search.horizon, earlier < shard.sequence.horizon { RareEvent.horizonPassedLookUp.happened() }
-        let horizon = shard.sequence.horizon
+        if leader.open.records == 0 { leader.sequence.horizon = max(leader.sequence.horizon, shard.horizons.due) }
+        if let earlier = search.horizon, earlier < leader.sequence.horizon { RareEvent.horizonPassedLookUp.happened() }
+        let horizon = leader.sequence.horizon
         search.horizon = horizon
         let facts = shard.ledger.facts(for: records, horizon: horizon) { search.find($0, $1, in: $2) }
         guard !search.isUnreadable else { return refuseUnreadable(request, of: shard) }
         guard !search.needsDisk else { return readPages(for: request, Slab(copying: records), search) }
-        shard.open.add(request, records: records, facts: facts)
-        shard.queuedRecords += request.count
-        shard.isQuiet = false
-        metrics.submittedRecords += UInt64(request.count)
-        metrics.facts += UInt64(facts.count)
+        leader.open.add(request, records: records, facts: facts)
+        leader.queuedRecords += request.count
+        leader.isQuiet = false
+        context.metrics.submittedRecords += UInt64(request.count)
+        context.metrics.facts += UInt64(facts.count)
     }
 
     @inline(never)
     private func readPages(for request: PendingRequest, _ records: Slab, _ search: RunSearch) {
-        pageReads.read(search, for: request, in: self) { search, engine in
+        pageReads.read(search, for: request) { [unowned self] search in
             let shard = search.shard
-            guard !search.isUnreadable else { return engine.refuseUnreadable(request, of: shard) }
-            guard shard.isReady, engine.phase == .running, !engine.isDiskFull else {
-                return engine.refuse(request, of: shard, .notLeader)
+            guard !search.isUnreadable else { return refuseUnreadable(request, of: shard) }
+            guard let leader = leader(of: shard.shard), phase == .running, !replicas.isDiskFull else {
+                return refuseQueued(request, of: shard, .notLeader)
             }
-            withExtendedLifetime(records) { engine.admit(request, records.bytes, search) }
+            withExtendedLifetime(records) { admit(request, records.bytes, search, to: leader) }
         }
     }
 
     private func refuseUnreadable(_ request: PendingRequest, of shard: ClearingShard) {
         RareEvent.runUnavailable.happened()
-        refuse(request, of: shard, .unavailable, "a run with older ids or refunds cannot be read on this replica")
+        refuseQueued(request, of: shard, .unavailable, "a run with older ids or refunds cannot be read on this replica")
     }
 
     /// Refuses a request that has its share of the limits, but is in no entry.
-    private func refuse(_ request: PendingRequest, of shard: ClearingShard, _ code: RefusalCode, _ message: String = "")
-    {
+    private func refuseQueued(
+        _ request: PendingRequest, of shard: ClearingShard, _ code: RefusalCode, _ message: String = ""
+    ) {
         if code != .notLeader { shard.availability.countRefused(request.count, now: now) }
         shard.dequeue(request)
-        release(request)
-        refuse(request.reply, shard: shard.shard, code, message: message)
+        links.release(request)
+        replicas.refuse(request.reply, shard: shard.shard, code, message: message)
     }
 
     /// Checks each record without looking at the ledger. If one record is wrong, the whole request is refused, and none
     /// of its records is decided.
     private func check(_ submit: Submit, _ authority: Authority) -> (code: RefusalCode, record: Int, message: String)? {
-        let slots = configuration.topology.slots
+        let slots = context.configuration.topology.slots
         for slot in 0..<submit.count {
             let instruction = submit[slot]
             switch instruction.error {
@@ -137,38 +145,24 @@ extension Engine {
 
     /// Replies to one request with the decisions of its entry. If the ledger already knows the id of a record, the
     /// reply must wait for the duplicate check. The same can happen if the business day of a record has closed.
-    func respond(_ request: PendingRequest, of entry: RaftEntry, shard: ClearingShard, decisions: ArraySlice<Decision>)
+    func reply(to request: PendingRequest, of entry: RaftEntry, by leader: ShardLeader, decisions: ArraySlice<Decision>)
     {
         if request.reply.isNobody {
-            metrics.count(decisions)
-            return shard.isEndingOverdue = false
+            context.metrics.count(decisions)
+            return leader.isEndingOverdue = false
         }
         for decision in decisions
         where decision.statusCode == SubmitStatus.needsDuplicateCheck.rawValue
             || decision.outcomeCode == Outcome.dayClosed.rawValue
         {
-            let check = PendingCheck(request, shard: shard, kind: .submit, decisions: Array(decisions))
-            check.responseDelay = shard.responseDelay.milliseconds
+            let check = PendingCheck(request, shard: leader.replica, kind: .submit, decisions: Array(decisions))
+            check.responseDelay = leader.responseDelay.milliseconds
             check.takeRecords(of: entry)
-            return duplicateCheck.start(check, in: self)
+            return duplicateCheck.start(check)
         }
-        release(request)
-        send(decisions, .submitReply, of: shard.shard, delay: shard.responseDelay.milliseconds, to: request.reply)
-    }
-
-    /// - Parameter delay: how long the authorisations of the shard take, in milliseconds.
-    func send(
-        _ decisions: ArraySlice<Decision>, _ type: FrameType, of shard: ShardID, delay: UInt16 = 0,
-        to reply: ReplyAddress
-    ) {
-        guard let connection = connections[reply.connection] else { return }
-        if type == .submitReply { metrics.count(decisions) }
-        connection.output.write { writer in
-            decisions.withUnsafeBufferPointer {
-                Decisions.encode(type, request: reply.request, shard: shard, $0, responseDelay: delay, into: &writer)
-            }
-        }
-        markDirty(connection)
+        links.release(request)
+        links.send(
+            decisions, .submitReply, of: leader.shard, delay: leader.responseDelay.milliseconds, to: request.reply)
     }
 }
 

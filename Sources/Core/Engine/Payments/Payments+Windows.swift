@@ -9,52 +9,56 @@ import SuanpanWire
 ///                                                                                  │ W: opens, and later closes
 ///                                                                                  ▼ S: is settled
 /// ```
-extension Engine {
+extension Payments {
     /// Adopts windows that the directory has decided, if they are newer. Shards that this node leads then write an
     /// entry that names them, also without payments.
     ///
     /// - Parameter heard: from this node's replica of the directory, from another node, or from an entry of a shard.
     func learn(_ heard: WindowState) {
         let known = windows
-        windows.raise(to: heard)
+        exchange.windows.raise(to: heard)
         guard windows != known else { return }
-        for shard in groups.clearing { shard.isQuiet = false }
+        for leader in shardLeaders { leader.isQuiet = false }
+    }
+
+    /// An epoch begins. Only the windows in this node's ledgers still count: others may be of a history that is lost.
+    func forgetHeardWindows() {
+        exchange.windows = .first
+        for group in replicas.groups.all { learn(group.ledger.windowState) }
     }
 
     // MARK: Requests
 
     func respond(_ request: WindowRequest, _ reply: ReplyAddress, _ connection: Connection) {
-        guard let directory, directory.group.isReady else { return refuse(reply, shard: .directory, .notLeader) }
-        if refusesForEpoch(reply, directory.group) { return }
+        guard let directory = replicas.directory, directory.group.isReady else {
+            return replicas.refuse(reply, shard: .directory, .notLeader)
+        }
+        if replicas.refusesForEpoch(reply, directory.group) { return }
         let ledger = directory.ledger
         let result = ledger.reply(to: request.operation)
         guard let operation = request.operation, result == .done else {
-            return send(ledger.windowReply(result), to: reply)
+            return links.send(ledger.windowReply(result), to: reply)
         }
         guard logCommand(for: reply, { $0.add(operation) }) else { return }
-        emit(.operation, ["operator": connection.authority.summary, "command": "\(operation)"])
+        context.emit(.operation, ["operator": connection.authority.summary, "command": "\(operation)"])
     }
 
     func respond(_ request: ReportRequest, _ reply: ReplyAddress, _ connection: Connection) {
-        guard groups.isClearing(request.shard) else { return refuse(reply, shard: request.shard, .wrongShard) }
-        guard let shard = groups[request.shard]?.clearing, shard.isReady else {
-            return refuse(reply, shard: request.shard, .notLeader)
+        guard replicas.groups.isClearing(request.shard) else {
+            return replicas.refuse(reply, shard: request.shard, .wrongShard)
         }
-        if refusesForEpoch(reply, shard.group) { return }
+        guard let shard = replicas.groups[request.shard]?.clearing, shard.isReady else {
+            return replicas.refuse(reply, shard: request.shard, .notLeader)
+        }
+        if replicas.refusesForEpoch(reply, shard.group) { return }
         var page = shard.page(request, for: connection)
-        page.hasFork = hasFork
-        send(page, to: reply)
+        page.hasFork = replicas.hasFork
+        links.send(page, to: reply)
     }
 
-    // MARK: Status
-
-    /// How far a shard is with its windows; `nil` for the directory, and without a replica on this node. O(shards).
-    package func windowStatus(of shard: ShardID) -> NodeStatus.Windows? {
-        guard let clearing = groups[shard]?.clearing else { return nil }
-        let ledger = clearing.ledger
-        return NodeStatus.Windows(
-            ledger.windowState, closed: ledger.closedThrough, waitsFor: ledger.awaitedShards,
-            halted: clearing.stoppedCredits)
+    /// Credits to and from a replica's shard that have stopped, and do not continue without a new epoch.
+    func stoppedCredits(of replica: ClearingShard) -> [NodeStatus.StoppedCredits] {
+        leader(of: replica.shard)?.stoppedCredits ?? replica.haltedCredits
     }
 }
 
@@ -91,20 +95,26 @@ extension ClearingShard {
         return page
     }
 
-    /// Credits to and from this shard that have stopped, and do not continue without a new epoch.
-    var stoppedCredits: [NodeStatus.StoppedCredits] {
-        let halted = ledger.haltedStreams.map { stream in
+    /// The credit streams to and from this shard that the ledger has halted.
+    fileprivate var haltedCredits: [NodeStatus.StoppedCredits] {
+        ledger.haltedStreams.map { stream in
             let (source, destination) = (stream.source, stream.destination)
             let last = destination == shard ? ledger.incomingCursor(from: source) : ledger.confirmed(by: destination)
             return NodeStatus.StoppedCredits(
                 from: source, to: destination, why: "from batch \(last.number.next) on (\(stream.reason))")
         }
+    }
+}
+
+extension ShardLeader {
+    /// The halted credit streams, and those in which this leader misses a batch that the source no longer has.
+    var stoppedCredits: [NodeStatus.StoppedCredits] {
         let lost = (1..<incoming.count).filter { incoming[$0].hasLostBatches }.map { number in
             let source = ShardID(UInt16(number))
             let next = ledger.incomingCursor(from: source).number.next
             return NodeStatus.StoppedCredits(
                 from: source, to: shard, why: "from batch \(next) on (shard \(source) no longer has it)")
         }
-        return halted + lost
+        return replica.haltedCredits + lost
     }
 }

@@ -5,7 +5,7 @@ import SuanpanWire
 ///
 /// A window closes when the credits of all shards have arrived. So one shard without a leader blocks all others, and so
 /// do credits that have stopped between two shards. If nobody settles the windows, the cut-offs end. Payments go on.
-final class WindowWatch {
+final class WindowWatch: NodePart {
     /// How long credits may be missing before this node reports them. A shard finds a new leader sooner.
     static let timeout = MonotonicTime.Span.seconds(5)
 
@@ -21,14 +21,21 @@ final class WindowWatch {
     /// Whether it was reported that too many windows wait for their settlement.
     private var hasReportedBacklog = false
 
+    let context: NodeContext
+    private let replicas: Replicas
+
+    init(_ context: NodeContext, _ replicas: Replicas) {
+        self.context = context
+        self.replicas = replicas
+    }
+
     /// Runs once a second.
-    func run(in engine: Engine) {
-        let led = engine.groups.clearing.filter(\.isReady)
-        reportStopped(led, in: engine)
-        reportMissing(led, in: engine)
-        reportBacklog(in: engine)
-        watchConfirmations(led, now: engine.now)
-        reportDate(in: engine)
+    func watch(_ led: [ShardLeader]) {
+        reportStopped(led)
+        reportMissing(led)
+        reportBacklog()
+        watchConfirmations(led, now: now)
+        reportDate()
     }
 
     /// Whether a shard's next window has waited too long for credits.
@@ -44,7 +51,7 @@ final class WindowWatch {
         }.map(\.destination)
     }
 
-    private func watchConfirmations(_ led: [ClearingShard], now: MonotonicTime) {
+    private func watchConfirmations(_ led: [ShardLeader], now: MonotonicTime) {
         let before = unconfirmed
         unconfirmed = [:]
         for shard in led {
@@ -59,35 +66,35 @@ final class WindowWatch {
     }
 
     /// Reports once that groups wait for an operator to confirm the date.
-    private func reportDate(in engine: Engine) {
-        let group = engine.groups.all.first { $0.isReady && $0.awaitsDate(in: engine) }
+    private func reportDate() {
+        let group = replicas.groups.all.first { $0.isReady && $0.awaitsDate(in: context) }
         defer { hasReportedDate = group != nil }
         guard let group, !hasReportedDate else { return }
-        let blocker = engine.clockAheadOfLog(of: group)
-        engine.emit(.clockAheadOfLog, ["reason": blocker.why, "action": blocker.advice])
+        let blocker = replicas.clockAheadOfLog(of: group)
+        context.emit(.clockAheadOfLog, ["reason": blocker.why, "action": blocker.advice])
     }
 
     /// The leader of the directory reports a backlog once. It does so again only after half of it was settled.
-    private func reportBacklog(in engine: Engine) {
-        guard let directory = engine.directory, directory.group.isReady else { return hasReportedBacklog = false }
+    private func reportBacklog() {
+        guard let directory = replicas.directory, directory.group.isReady else { return hasReportedBacklog = false }
         let windows = directory.ledger.windows
         let unsettled = Int(windows.open.rawValue - windows.settled.rawValue)
         if unsettled <= Limits.unsettledWindows / 2 { hasReportedBacklog = false }
         guard unsettled >= Limits.unsettledWindows, !hasReportedBacklog else { return }
         hasReportedBacklog = true
-        engine.emit(
+        context.emit(
             .settlementBacklog,
             ["open": "\(windows.open)", "settled": "\(windows.settled)", "action": "suanpan settle"])
     }
 
-    private func reportStopped(_ led: [ClearingShard], in engine: Engine) {
+    private func reportStopped(_ led: [ShardLeader]) {
         let before = stopped
         stopped = []
         for shard in led {
             for credits in shard.stoppedCredits {
                 stopped.append(credits)
                 guard !before.contains(credits) else { continue }
-                engine.emit(
+                context.emit(
                     .creditsHalted, of: shard.shard,
                     ["missing": credits.text, "action": "suanpan cluster recover --copied-back"])
             }
@@ -95,27 +102,27 @@ final class WindowWatch {
     }
 
     /// Reports again when other shards are missing, and every minute.
-    private func reportMissing(_ led: [ClearingShard], in engine: Engine) {
+    private func reportMissing(_ led: [ShardLeader]) {
         let before = waiting
         waiting = [:]
-        var late: [ClearingShard] = []
+        var late: [ShardLeader] = []
         for shard in led {
             let window = shard.ledger.closedThrough.next
             guard window < shard.ledger.windowState.open else { continue }
             let since =
-                if let known = before[shard.shard], known.window == window { known.since } else { engine.now }
+                if let known = before[shard.shard], known.window == window { known.since } else { now }
             waiting[shard.shard] = (window, since)
-            if engine.now - since >= Self.timeout { late.append(shard) }
+            if now - since >= Self.timeout { late.append(shard) }
         }
         let missing: [ShardID] = Set(late.flatMap(\.ledger.awaitedShards)).sorted()
         guard let window = late.map(\.ledger.closedThrough.next).min(), !missing.isEmpty else {
             return reportedMissing = nil
         }
-        if let reportedMissing, reportedMissing.missing == missing, engine.now - reportedMissing.at < .seconds(60) {
+        if let reportedMissing, reportedMissing.missing == missing, now - reportedMissing.at < .seconds(60) {
             return
         }
-        reportedMissing = (missing, engine.now)
-        engine.emit(
+        reportedMissing = (missing, now)
+        context.emit(
             .windowBlocked,
             [
                 "window": "\(window)", "shards": late.map(\.shard.description).joined(separator: " "),

@@ -3,18 +3,19 @@ import SuanpanRaft
 import SuanpanWire
 
 /// Handles the requests of operators.
-extension Engine {
+extension Placement {
     func operate(_ request: OperateRequest, _ reply: ReplyAddress, _ connection: Connection) {
-        emit(.operation, ["operator": connection.authority.summary, "command": "\(request.operation)"])
+        context.emit(.operation, ["operator": connection.authority.summary, "command": "\(request.operation)"])
         let shard = request.operation.shard
-        guard Int(shard.rawValue) < groups.shardCount else {
-            let message = "there is no shard \(shard): shards are 1 to \(groups.shardCount - 1), the directory is 0"
-            return send(OperateReply(.unknownShard, message: message), to: reply)
+        guard Int(shard.rawValue) < replicas.groups.shardCount else {
+            let message =
+                "there is no shard \(shard): shards are 1 to \(replicas.groups.shardCount - 1), the directory is 0"
+            return links.send(OperateReply(.unknownShard, message: message), to: reply)
         }
-        guard let group = groups[shard], let result = perform(request.operation, group) else {
-            return refuse(reply, shard: shard, .notLeader)
+        guard let group = replicas.groups[shard], let result = perform(request.operation, group) else {
+            return replicas.refuse(reply, shard: shard, .notLeader)
         }
-        send(result, to: reply)
+        links.send(result, to: reply)
     }
 
     /// Carries out an operation on one group. Returns `nil` if another node must do it, because that node leads the
@@ -22,7 +23,7 @@ extension Engine {
     private func perform(_ operation: Operation, _ group: Group) -> OperateReply? {
         switch operation {
         case .transferLeadership(_, let node): group.isLeader ? transferLeadership(of: group, to: node) : nil
-        case .confirmDate(_, let today): group.isReady ? confirm(today, for: group) : nil
+        case .confirmDate(_, let today): group.isReady ? replicas.confirm(today, for: group) : nil
         case .payWithoutDirectory: group.isReady ? payWithoutDirectory(group) : nil
         }
     }
@@ -38,7 +39,7 @@ extension Engine {
         if let node, target == nil {
             return OperateReply(.unknownNode, message: "node \(node) is no voter of shard \(group.shard)")
         }
-        raft(of: group) { $0.transferLeadership(to: target, now: now, &$1) }
+        replicas.raft(of: group) { $0.transferLeadership(to: target, now: now, &$1) }
         return OperateReply(.started)
     }
 }

@@ -3,69 +3,78 @@ import SuanpanGrowth
 import SuanpanLedger
 import SuanpanWire
 
+/// A map that the directory's leader has proposed, and that is not applied yet.
+struct MapProposal {
+    /// The newcomer that gets its incarnation with this map.
+    var admitted: (connection: ConnectionID, replica: ReplicaID)?
+}
+
 /// Changes the map while this node leads the directory: for the planner, for operators, and for nodes on empty disks.
 ///
 /// A ready leader has applied every earlier map, and proposes one map at a time. So each map builds on the one before.
-final class MapPlanning {
+extension Placement {
     private static let leaderInterval = MonotonicTime.Span.seconds(60)
 
-    /// The newcomer that gets its incarnation when the proposed map is applied.
-    private var admitted: (connection: ConnectionID, replica: ReplicaID)?
-    private var isProposing = false
-    private var leadersBalancedAt = MonotonicTime(0)
-
-    private func mayPropose(in engine: Engine) -> Bool {
-        guard let group = engine.directory?.group, group.isReady, !isProposing else { return false }
-        return engine.phase == .running && !engine.isDiskFull && group.mayPropose(in: engine)
-            && engine.peers.allSatisfy { $0.report?.mapNumber ?? 0 <= engine.maps.newest.number }
+    private func mayPropose() -> Bool {
+        guard let group = replicas.directory?.group, group.isReady, proposal == nil else { return false }
+        return phase == .running && !replicas.isDiskFull && group.mayPropose(in: context)
+            && links.peers.allSatisfy { $0.report?.mapNumber ?? 0 <= context.newestMap.number }
     }
 
-    private func propose(_ map: ClusterMap, reply: ReplyAddress = .nobody, in engine: Engine) -> Bool {
+    private func propose(_ map: ClusterMap, reply: ReplyAddress = .nobody) -> Bool {
         var builder = EntryBuilder()
-        isProposing = builder.add(map) && engine.directory?.log(&builder, reply: reply, in: engine) == true
-        return isProposing
+        guard builder.add(map), payments.directoryLeader?.log(&builder, reply: reply) == true else { return false }
+        proposal = MapProposal()
+        return true
     }
 
-    /// This leader's own map is applied.
-    func applied(_ map: ClusterMap, in engine: Engine) {
-        defer { lostLeadership() }
-        guard let admitted, let connection = engine.connections[admitted.connection] else { return }
-        engine.emit(.nodeAdmitted, ["replica": "\(admitted.replica)"])
-        engine.send(Admission(replica: admitted.replica, map: map), on: connection)
-    }
-
-    func lostLeadership() { (admitted, isProposing) = (nil, false) }
-
-    /// Makes the planner's next change.
-    func plan(in engine: Engine) {
-        guard mayPropose(in: engine), let since = engine.directory?.group.leaderSince else { return }
-        let balancesLeaders = engine.now - max(since, leadersBalancedAt) >= Self.leaderInterval
-        var map = engine.maps.newest
-        if case let forks = engine.forks, forks != map.forks {
-            (map.number, map.forks) = (map.number + 1, forks)
-            if propose(map, in: engine) { engine.emit(.mapPlanned, ["change": "record a fork"]) }
+    /// The directory on this node has applied an entry, which may have brought a new map.
+    func directoryApplied(_ applied: AppliedEntry) {
+        let isData = applied.entry.kind == .data
+        // A new leader may have its map from a checkpoint.
+        guard isData || applied.makesReady, let directory = replicas.directory, let map = directory.ledger.map else {
             return
         }
-        guard balancesLeaders || map.wantsRebalance || !map.leaving.isEmpty || !engine.deadNodes.isEmpty else { return }
-        if balancesLeaders { leadersBalancedAt = engine.now }
-        guard let change = Planner(engine.census).next(balancesLeaders: balancesLeaders),
-            propose(map.applying(change), in: engine)
+        offer(map)
+        guard isData, case .map = directory.replies.first, let admitted = proposal.take()?.admitted,
+            let connection = links.connections[admitted.connection]
         else { return }
-        if case .move = change { RareEvent.replicaMoved.happened() }
-        engine.emit(.mapPlanned, ["change": "\(change)"])
+        context.emit(.nodeAdmitted, ["replica": "\(admitted.replica)"])
+        admit(Admission(replica: admitted.replica, map: context.newestMap), on: connection)
     }
 
-    func edit(_ request: MapEditRequest, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine) {
-        guard let group = engine.directory?.group, group.isReady else {
-            return engine.refuse(reply, shard: .directory, .notLeader)
+    func lostLeadership(of group: Group) { if group.shard.isDirectory { proposal = nil } }
+
+    /// Makes the planner's next change.
+    func plan() {
+        guard mayPropose(), let since = replicas.directory?.group.leaderSince else { return }
+        let balancesLeaders = now - max(since, leadersBalancedAt) >= Self.leaderInterval
+        var map = context.newestMap
+        if case let forks = replicas.forks, forks != map.forks {
+            (map.number, map.forks) = (map.number + 1, forks)
+            if propose(map) { context.emit(.mapPlanned, ["change": "record a fork"]) }
+            return
         }
-        if engine.refusesForDate(reply, group) { return }
-        guard mayPropose(in: engine) else {
-            return engine.refuse(reply, shard: .directory, engine.isDiskFull ? .diskFull : .overloaded)
+        guard balancesLeaders || map.wantsRebalance || !map.leaving.isEmpty || !deadNodes.isEmpty else { return }
+        if balancesLeaders { leadersBalancedAt = now }
+        guard let change = Planner(self.census).next(balancesLeaders: balancesLeaders),
+            propose(map.applying(change))
+        else { return }
+        if case .move = change { RareEvent.replicaMoved.happened() }
+        context.emit(.mapPlanned, ["change": "\(change)"])
+    }
+
+    func edit(_ request: MapEditRequest, _ reply: ReplyAddress, _ connection: Connection) {
+        guard let group = replicas.directory?.group, group.isReady else {
+            return replicas.refuse(reply, shard: .directory, .notLeader)
         }
-        let census = engine.census
+        if replicas.refusesForDate(reply, group) { return }
+        guard mayPropose() else {
+            return replicas.refuse(reply, shard: .directory, replicas.isDiskFull ? .diskFull : .overloaded)
+        }
+        let census = self.census
         func respond(_ result: MapEditReply.Result, _ message: String) {
-            engine.send(MapEditReply(result, number: census.map.number, message: message), to: reply)
+            links.send(MapEditReply(result, number: census.map.number, message: message), to: reply)
         }
         guard request.edits == census.map.edits else {
             return respond(.conflict, "another operator has changed the map meanwhile: look at it, and try again")
@@ -73,10 +82,10 @@ final class MapPlanning {
         do throws(MapEditError) {
             let map = try census.checked(request.edit)
             guard map.fitsEntry else { return respond(.refused, "the map would be too large: use shorter names") }
-            guard propose(map, reply: reply, in: engine) else {
-                return engine.refuse(reply, shard: .directory, .notLeader)
+            guard propose(map, reply: reply) else {
+                return replicas.refuse(reply, shard: .directory, .notLeader)
             }
-            engine.emit(.operation, ["operator": connection.authority.summary, "command": "\(request.edit)"])
+            context.emit(.operation, ["operator": connection.authority.summary, "command": "\(request.edit)"])
         } catch {
             respond(.refused, "\(error)")
         }
@@ -86,19 +95,19 @@ final class MapPlanning {
     ///
     /// An empty disk gets no incarnation while one of its shards has no leader. Its old disk may only be unmounted, and
     /// the shard may need it.
-    func meet(_ node: NodeID, as replica: ReplicaID?, on connection: Connection, in engine: Engine) {
+    func meet(_ node: NodeID, as replica: ReplicaID?, on connection: Connection) {
         if let replica {
             // Without its map, nobody knows the disk's epoch. But a recovery raises the incarnation of a lost disk.
-            guard engine.map.epoch == .zero || replica.incarnation >= engine.map.incarnation(of: node) else {
-                return engine.dismiss(connection)
+            guard context.map.epoch == .zero || replica.incarnation >= context.map.incarnation(of: node) else {
+                return links.dismiss(connection)
             }
-            return engine.send(Admission(replica: replica, map: engine.map), on: connection)
+            return admit(Admission(replica: replica, map: context.map), on: connection)
         }
-        guard mayPropose(in: engine) else { return engine.dismiss(connection) }
-        let census = engine.census
+        guard mayPropose() else { return links.dismiss(connection) }
+        let census = self.census
         var map = census.map
         guard map.topology.node(node) != nil, map.shards(of: node).allSatisfy({ census.leader(of: $0) != nil }) else {
-            return engine.dismiss(connection)
+            return links.dismiss(connection)
         }
         // After a loss of the directory, a shard may have a voter that the map does not know.
         let used = census.reports.flatMap(\.replicas).flatMap(\.voters).filter { $0.node == node }
@@ -106,13 +115,11 @@ final class MapPlanning {
         let replica = ReplicaID(node: node, incarnation: last.next)
         map.number += 1
         map.give(replica)
-        if propose(map, in: engine) { admitted = (connection.id, replica) } else { engine.dismiss(connection) }
+        if propose(map) { proposal?.admitted = (connection.id, replica) } else { links.dismiss(connection) }
     }
-}
 
-extension Engine {
-    fileprivate func send(_ admission: Admission, on connection: Connection) {
+    private func admit(_ admission: Admission, on connection: Connection) {
         connection.output.write { $0.frame(.admission, request: 0) { admission.encode(into: &$0) } }
-        dismiss(connection)
+        links.dismiss(connection)
     }
 }

@@ -23,110 +23,86 @@ struct Removal: WireStruct {
 ///
 /// A removed replica keeps its promises. Its log starts at a committed entry, as after a snapshot, and it keeps its
 /// term and its vote. So if the map wants it again, it goes on like one that has lost its state
-/// (Engine+LostState.swift). While it sleeps it replies to nobody.
-extension Engine {
-    /// Whether a replica has nothing to do after the start: it never had a log, or it was removed.
-    func sleeps(_ shard: RecoveredShard) -> Bool {
-        let log = shard.raft
-        guard log.lastIndex == log.snapshotIndex else { return false }
-        if log.lastIndex == .zero { return !wants(shard.shard) && !firstMembership(of: shard.shard).contains(me) }
-        return wasRemoved(shard) && (!wants(shard.shard) || isAheadOfShard(shard.shard))
-    }
-
-    /// Whether the log starts where a `Removal` has put its start.
-    func wasRemoved(_ shard: RecoveredShard) -> Bool {
-        let log = shard.raft
-        return log.membership != .empty && !log.membership.contains(me)
-            && shard.checkpoints.allSatisfy { $0.index < log.snapshotIndex }
-    }
-
-    func firstMembership(of shard: ShardID) -> Membership {
-        let nodes = configuration.topology.placement(of: shard)?.nodes ?? []
-        return Membership(voters: nodes.map { ReplicaID(node: $0, incarnation: .first) })
-    }
-
-    /// The leader repeats it, so a replica that is still at work ignores it.
+/// (Copies+LostState.swift). While it sleeps it replies to nobody.
+extension Placement {
+    /// A replica that is still at work ignores the removal, because the leader repeats it.
     func receive(_ removal: Removal, from node: NodeID) {
         let (shard, head) = (removal.shard, removal.head)
-        guard isRunning, let group = groups[shard], !wants(shard), !head.membership.contains(me), head.index > .zero,
-            head.index >= max(group.commit, log.checkpoints(of: shard).first?.index ?? .zero), !group.isLeader,
+        guard phase == .running, let group = replicas.groups[shard], !replicas.wants(shard),
+            !head.membership.contains(me), head.index > .zero,
+            head.index >= max(group.commit, replicas.log.checkpoints(of: shard).first?.index ?? .zero), !group.isLeader,
             group.raft.halted == nil, group.comparison.trusts(node)
         else { return }
         // Later entries may make this replica a member again, or it may have acknowledged them. A hole may hide some.
-        let agrees = log.term(of: shard, at: head.index) == head.term
+        let agrees = replicas.log.term(of: shard, at: head.index) == head.term
         guard group.raft.lastIndex == head.index || !agrees,
-            log.holes(of: shard).allSatisfy({ $0.through < head.index })
+            replicas.log.holes(of: shard).allSatisfy({ $0.through < head.index })
         else { return }
         guard retire(group) else { return }
         var state = group.raft.hardState
         if head.term > state.term { state = HardState(term: head.term, vote: nil, commit: state.commit) }
         // An unsafe recovery may have lost what is committed here. Without the hint, the new start drops these entries.
         if !agrees { state.commit = .zero }
-        log.appendHardState(state, shard: shard)
+        replicas.log.appendHardState(state, shard: shard)
         // Later entries were never committed. They would keep their segments for ever.
-        if log.lastIndex(of: shard) > head.index {
-            log.appendTruncate(shard: shard, from: head.index.next, term: state.term)
+        if replicas.log.lastIndex(of: shard) > head.index {
+            replicas.log.appendTruncate(shard: shard, from: head.index.next, term: state.term)
         }
-        discardState(of: shard, through: head)
-        emit(.replicaRemoved, of: shard, ["index": "\(head.index)"])
+        replicas.discardState(of: shard, through: head)
+        context.emit(.replicaRemoved, of: shard, ["index": "\(head.index)"])
+    }
+
+    /// Discards the state of a replica that a quorum has outvoted, so that it fetches a snapshot.
+    ///
+    /// - Parameter node: a member of that quorum.
+    func rebuild(_ group: Group, differingAt index: LogIndex, from node: NodeID) {
+        // Without a state, this replica is being rebuilt, and the other one has not heard of that yet.
+        guard replicas.groups.contains(group), !group.lacksState else { return }
+        // If it happens twice, the cause is in the program or the machine, and a third try would not help.
+        if rebuilt.contains(group.shard) { return replicas.raft(of: group) { $0.halt(.otherState(index), &$1) } }
+        // The replica gives up its runs too, so the other one must have them all.
+        guard phase == .running, !group.isLeader, links.peer(node)?.hasAllRuns(of: group.shard) == true,
+            replicas.log.term(of: group.shard, at: group.applied) == group.head.term, retire(group)
+        else { return }
+        rebuilt.insert(group.shard)
+        replicas.log.appendHardState(group.raft.hardState, shard: group.shard)
+        replicas.discardState(of: group.shard, through: group.head)
+        context.emit(.replicaRebuilt, of: group.shard, ["index": "\(index)"])
+        replicas.raise(.noticeDue)
     }
 
     /// Puts a replica to sleep. Returns `false` if it is still at work.
     func retire(_ group: Group) -> Bool {
-        for feed in group.clearing?.feeds.all ?? [] {
-            subscriptions.leave(feed, "this replica was removed: try another one", in: self)
+        if let shard = group.clearing {
+            guard payments.leave(shard), !shard.idRuns.isBuilding, !shard.refundRuns.isBuilding else { return false }
         }
-        guard isAtRest(group) else { return false }
-        refusePostponed(group)
-        groups.remove(group)
-        backfill.forget(group.shard)
-        logReads = logReads.filter { $0.value.group !== group }
-        runs.stop(group.shard)
+        guard !group.isCheckpointing, copies.isDone(with: group.shard) else { return false }
+        replicas.refusePostponed(group)
+        replicas.groups.remove(group)
+        copies.backfill.forget(group.shard)
+        replicas.runs.stop(group.shard)
         return true
-    }
-
-    /// Starts the log of a sleeping replica after a committed entry, and then deletes its checkpoints and runs.
-    func discardState(of shard: ShardID, through head: SnapshotHead) {
-        let begins = log.appendLogStart(shard: shard, index: head.index, term: head.term, membership: head.membership)
-        removals.append((shard, begins))
-    }
-
-    /// Whether no work of this node refers to the replica's state or files.
-    private func isAtRest(_ group: Group) -> Bool {
-        guard !group.isCheckpointing, snapshotSender.isDone(with: group.shard), snapshotReceiver.shard != group.shard
-        else { return false }
-        guard let shard = group.clearing else { return true }
-        return shard.searches == 0 && !shard.idRuns.isBuilding && !shard.refundRuns.isBuilding
-            && subscriptions.past?.shard !== shard
-            && !logReads.keys.sorted().contains {
-                if case .past(let read, _) = logReads[$0] { read === shard } else { false }
-            }
     }
 
     /// Deletes the files of removed replicas when their logs' new starts are durable. Wakes the replicas that the map
     /// wants.
     func followMapWithReplicas() {
-        while let (shard, begins) = removals.first, log.syncedThrough >= begins {
-            removals.removeFirst()
-            deleteFiles(of: shard)
+        while let (shard, begins) = replicas.removals.first, replicas.log.syncedThrough >= begins {
+            replicas.removals.removeFirst()
+            replicas.deleteFiles(of: shard)
         }
         guard phase == .running else { return }
-        for shard in map.shards(of: me.node)
-        where groups[shard] == nil && !removals.contains(where: { $0.shard == shard }) {
-            guard !isAheadOfShard(shard) else {
+        for shard in context.map.shards(of: me.node)
+        where replicas.groups[shard] == nil && !replicas.removals.contains(where: { $0.shard == shard }) {
+            guard !replicas.isAheadOfShard(shard) else {
                 if barred.insert(shard).inserted {
-                    emit(.replicaBarred, of: shard, ["action": Self.newDisk(for: me.node)])
+                    context.emit(.replicaBarred, of: shard, ["action": Replicas.newDisk(for: me.node)])
                 }
                 continue
             }
-            let recovered = log.recovered(shard)
+            let recovered = replicas.log.recovered(shard)
             if recovered.raft.lastIndex > .zero { RareEvent.removedReplicaReturned.happened() }
-            open(recovered, from: nil)
+            replicas.open(recovered, from: nil)
         }
-    }
-
-    func deleteFiles(of shard: ShardID) {
-        log.removeCheckpoints(of: shard, ops: &effects.disk)
-        runs.discard(shard)
     }
 }

@@ -4,43 +4,44 @@ import SuanpanRaft
 import SuanpanWire
 
 /// Tells the peers what this node has, and collects what they have.
-extension Engine {
+extension Placement {
     /// Bytes that a kept record takes in the log, with its share of the headers. And those of a replica's memtables.
     private static let (recordBytes, replicaBytes): (UInt64, UInt64) = (136, 16 << 20)
 
     /// The newest map, and the reports of this node and of its connected peers.
-    package var census: Census {
-        let reports = (peers.compactMap(\.report) + [report]).sorted { $0.replica < $1.replica }
-        return Census(map: maps.newest, reports: reports, dead: deadNodes)
+    var census: Census {
+        let reports = (links.peers.compactMap(\.report) + [report]).sorted { $0.replica < $1.replica }
+        return Census(map: context.newestMap, reports: reports, dead: deadNodes)
     }
 
     /// Only the directory's leader names any. A new leader starts the clock again.
     var deadNodes: [NodeID] {
-        guard let group = groups[.directory], group.isReady, let since = group.leaderSince else { return [] }
-        return peers.filter { now - max($0.aliveAt, since) >= map.deadAfter }.map(\.node)
+        guard let group = replicas.groups[.directory], group.isReady, let since = group.leaderSince else { return [] }
+        return links.peers.filter { now - max($0.aliveAt, since) >= context.map.deadAfter }.map(\.node)
     }
 
     func sendReports() {
-        for peer in peers
-        where peer.isConnected || peers.contains(where: { $0.notice?.links.contains(peer.node) ?? false }) {
+        for peer in links.peers
+        where peer.isConnected || links.peers.contains(where: { $0.notice?.links.contains(peer.node) ?? false }) {
             peer.aliveAt = now
         }
-        for shard in groups.clearing { shard.load.note(shard.ledger.nextOrdinal, now: now) }
+        for shard in replicas.groups.clearing { shard.load.note(shard.ledger.nextOrdinal, now: now) }
         var writer = WireWriter()
         report.encode(into: &writer)
-        for peer in peers { sendFrame(.nodeReport, to: peer.node) { $0.bytes += writer.bytes } }
+        for peer in links.peers { links.sendFrame(.nodeReport, to: peer.node) { $0.bytes += writer.bytes } }
     }
 
     func receive(_ report: NodeReport, from replica: ReplicaID) {
-        guard report.replica == replica, let peer = peer(replica.node) else { return }
+        guard report.replica == replica, let peer = links.peer(replica.node) else { return }
         peer.report = report
         peer.mapNumber = max(peer.mapNumber, report.mapNumber)
-        tellMap(to: peer)
+        links.tellMap(to: peer)
     }
 
     private var report: NodeReport {
-        var report = NodeReport(replica: me, mapNumber: map.number, replicas: groups.all.map(report(of:)))
-        report.freeDiskBytes = isDiskFull ? 0 : freeBytes ?? .max
+        var report = NodeReport(
+            replica: me, mapNumber: context.map.number, replicas: replicas.groups.all.map(report(of:)))
+        report.freeDiskBytes = replicas.isDiskFull ? 0 : replicas.freeBytes ?? .max
         report.freeMemoryBytes = freeMemoryBytes ?? .max
         return report
     }
@@ -54,15 +55,17 @@ extension Engine {
             report.diskBytes = runs.reduce(records * Self.recordBytes) { $0 + $1.diskBytes }
             report.memoryBytes = runs.reduce(Self.replicaBytes) { $0 + UInt64($1.filterBytes) }
             report.recordsPerSecond = UInt32(min(shard.load.perSecond, Double(UInt32.max)))
-            report.missingEntries = UInt64(missingEntries(of: shard).reduce(0) { $0 + $1.count })
+            report.missingEntries = UInt64(replicas.missingEntries(of: shard).reduce(0) { $0 + $1.count })
             let lacksEntries = report.missingEntries > 0 && !shard.hasTriedBackfill
             report.missingRunRecords = shard.missingRunRecords
             let lacksRuns =
                 report.missingRunRecords > 0
-                && (runs.contains(where: \.hasUntriedRuns) || !wholePeers(of: group).isEmpty)
+                && (runs.contains(where: \.hasUntriedRuns) || !replicas.peersWithAllRuns(of: group).isEmpty)
             if lacksEntries || lacksRuns { report.progress = .copying }
         }
-        if !wants(group.shard) || !group.raft.fence.isEmpty || group.raft.halted != nil || !isLogBegun(of: group) {
+        if !replicas.wants(group.shard) || !group.raft.fence.isEmpty || group.raft.halted != nil
+            || !replicas.isLogBegun(of: group)
+        {
             report.progress = .unfit
         }
         guard group.isReady else { return report }
@@ -72,20 +75,5 @@ extension Engine {
         let members = newest.members + committed.members.filter { !newest.contains($0) }
         report.others = members.filter { !report.voters.contains($0) }
         return report
-    }
-}
-
-/// The records that a replica applies in a second, as a moving average.
-struct Load {
-    private static let seconds = 10.0
-    private var last: (ordinal: Ordinal, at: MonotonicTime)?
-    private(set) var perSecond = 0.0
-
-    mutating func note(_ next: Ordinal, now: MonotonicTime) {
-        defer { last = (next, now) }
-        guard let last, now > last.at, next >= last.ordinal else { return }
-        let elapsed = (now - last.at).milliseconds / 1_000
-        let rate = Double(next.rawValue - last.ordinal.rawValue) / elapsed
-        perSecond += (rate - perSecond) * min(1, elapsed / Self.seconds)
     }
 }

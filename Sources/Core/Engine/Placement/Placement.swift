@@ -3,117 +3,121 @@ import SuanpanFileFormats
 import SuanpanLogStore
 import SuanpanWire
 
-/// Keeps the newest cluster map. A node uses a map only when its file is durable, so a restart never goes back.
+/// Decides where replicas and leaders belong, and keeps the cluster map. It is the highest of the five owners.
+///
+/// A node uses a map only when its file is durable, so a restart never goes back.
 ///
 /// ```
 ///   the directory applies it ──┬──▶ offer ──▶ the file `map` ──▶ peers and replicas follow it
 ///   a peer sends it ───────────┘
 /// ```
-final class MapKeeper {
+final class Placement: NodePart {
+    let context: NodeContext
+    let links: Links
+    let replicas: Replicas
+    let payments: Payments
+    let copies: Copies
+
+    /// Reads and writes the file of the map. After a failure, the next write waits until `retryAt`.
     let files = SmallFiles()
-    private(set) var current: ClusterMap
-    /// `current`, or a newer one that waits for the disk.
-    private(set) var newest: ClusterMap
     private var retryAt = MonotonicTime(0)
+    /// When the leaders next compare their members with the map.
+    var movesDue = MonotonicTime(0)
+    var proposal: MapProposal?
+    var leadersBalancedAt = MonotonicTime(0)
+    /// The wanted replicas that stay asleep, because their logs start at an entry that their shard has lost.
+    var barred: Set<ShardID> = []
+    /// The replicas that this process has rebuilt, because a quorum had another state.
+    var rebuilt: Set<ShardID> = []
+    /// The memory that the process may still take, for the planner.
+    var freeMemoryBytes: UInt64?
 
-    init(_ map: ClusterMap) { (current, newest) = (map, map) }
+    init(_ context: NodeContext, _ links: Links, _ replicas: Replicas, _ payments: Payments, _ copies: Copies) {
+        self.context = context
+        self.links = links
+        self.replicas = replicas
+        self.payments = payments
+        self.copies = copies
+    }
 
-    /// - Parameter map: a committed one.
-    func offer(_ map: ClusterMap, in engine: Engine) {
-        if map.number > newest.number, engine.isAdmitted(by: map) { newest = map }
-        save(in: engine)
+    /// Takes a map if it is newer than all that this node has.
+    ///
+    /// - Parameter map: a map that the directory has committed.
+    func offer(_ map: ClusterMap) {
+        if map.number > context.newestMap.number, isAdmitted(by: map) { context.newestMap = map }
+        saveMap()
     }
 
     /// Writes the file again if it is damaged or missing.
-    func scrub(in engine: Engine) {
+    func scrubMap() {
         guard files.isIdle else { return }
-        let bytes = MapFile(current).encoded
+        let bytes = MapFile(context.map).encoded
         files.perform(.close(.map)) { _ in }
-        files.perform(.read(.map, offset: 0, count: bytes.count)) { [unowned self, unowned engine] result in
+        files.perform(.read(.map, offset: 0, count: bytes.count)) { [unowned self] result in
             if case .bytes(let found) = result, found == Slab(bytes) { return }
-            files.replace(.map, through: .mapTemporary, with: bytes) { [unowned engine] error in
-                if let error { engine.emit(.mapNotWritten, ["error": "\(error)"]) }
+            files.replace(.map, through: .mapTemporary, with: bytes) { [unowned self] error in
+                if let error { context.emit(.mapNotWritten, ["error": "\(error)"]) }
             }
         }
     }
 
-    /// Also call it regularly, because a write may have failed.
-    func save(in engine: Engine) {
-        guard newest.number > current.number, files.isIdle, engine.now >= retryAt else { return }
-        let map = newest
-        files.replace(.map, through: .mapTemporary, with: MapFile(map).encoded) { [unowned self, unowned engine] in
+    /// Writes the newest map, and then uses it. Also call it regularly, because a write may have failed.
+    func saveMap() {
+        guard context.newestMap.number > context.map.number, files.isIdle, now >= retryAt else { return }
+        let map = context.newestMap
+        files.replace(.map, through: .mapTemporary, with: MapFile(map).encoded) { [unowned self] in
             if let error = $0 {
-                retryAt = engine.now + .seconds(1)
-                return engine.emit(.mapNotWritten, ["map": "\(map.number)", "error": "\(error)"])
+                retryAt = now + .seconds(1)
+                return context.emit(.mapNotWritten, ["map": "\(map.number)", "error": "\(error)"])
             }
-            let beginsEpoch = map.epoch > current.epoch
-            current = map
-            if beginsEpoch { engine.enterEpoch() }
-            engine.followMap()
-            save(in: engine)
+            let beginsEpoch = map.epoch > context.map.epoch
+            context.map = map
+            if beginsEpoch { enterEpoch() }
+            followMap()
+            saveMap()
         }
     }
-}
-
-extension Engine {
-    /// The map that this node uses.
-    package var map: ClusterMap { maps.current }
 
     /// Whether a decommission has taken this node out of the map.
-    package var isDropped: Bool { map.topology.node(me.node) == nil }
-
-    /// Whether the map wants a replica of a shard on this node.
-    func wants(_ shard: ShardID) -> Bool { map.wanted(shard).contains(me.node) }
+    var isDropped: Bool { context.map.topology.node(me.node) == nil }
 
     /// Makes peers and replicas follow a new map.
     func followMap() {
-        emit(.mapChanged, ["map": "\(map.number)", "nodes": "\(map.topology.nodes.count)"])
-        if isDropped { emit(.nodeDropped) }
-        let nodes = isDropped ? [] : map.topology.nodes.map(\.id).filter { $0 != me.node }
+        context.emit(.mapChanged, ["map": "\(context.map.number)", "nodes": "\(context.map.topology.nodes.count)"])
+        if isDropped { context.emit(.nodeDropped) }
+        let nodes = isDropped ? [] : context.map.topology.nodes.map(\.id).filter { $0 != me.node }
         // The leader is the first to have a map. Others send it only to peers that report an older one.
-        let isFirst = directory?.group.isLeader == true
-        for peer in peers {
-            if isFirst || !nodes.contains(peer.node) { tellMap(to: peer) }
+        let isFirst = replicas.directory?.group.isLeader == true
+        for peer in links.peers {
+            if isFirst || !nodes.contains(peer.node) { links.tellMap(to: peer) }
             guard !nodes.contains(peer.node), let connection = peer.connection else { continue }
-            dismiss(connection)
-            connection.saidGoodbye = true
-            peerClosed(peer.node, connection)
+            disconnect(connection)
         }
-        peers = nodes.map { peer($0) ?? Peer(node: $0, now: now) }
-        for group in groups.all {
-            group.follow(map.wanted(group.shard))
-            haltIfForked(group)
+        links.peers = nodes.map { links.peer($0) ?? Peer(node: $0, now: now) }
+        for group in replicas.groups.all {
+            group.follow(context.map.wanted(group.shard))
+            replicas.haltIfForked(group)
         }
-        moves.hurry()
-    }
-
-    /// Sends the map to a peer that has an older one, once for each connection.
-    func tellMap(to peer: Peer) {
-        guard peer.mapNumber < map.number, let connection = peer.connection else { return }
-        peer.mapNumber = map.number
-        sendMap(on: connection)
-    }
-
-    func sendMap(on connection: Connection) {
-        connection.output.write { $0.frame(.clusterMap, request: 0) { map.encode(into: &$0) } }
-        markDirty(connection)
+        hurryMoves()
     }
 
     func isOfThisCluster(_ map: ClusterMap) -> Bool {
-        map.topology.cluster == configuration.topology.cluster && TopologyDigest(map) == topologyDigest
+        map.topology.cluster == context.configuration.topology.cluster && TopologyDigest(map) == links.topologyDigest
     }
 
     func receive(_ map: ClusterMap, on connection: Connection) {
         guard isOfThisCluster(map) else {
-            return refuseAndClose(connection, .wrongCluster, "a map of another cluster")
+            return links.refuseAndClose(connection, .wrongCluster, "a map of another cluster")
         }
-        maps.offer(map, in: self)
+        offer(map)
     }
 
-    /// Closes a connection gracefully, and ignores what still arrives on it.
-    func dismiss(_ connection: Connection) {
-        guard !connection.isClosing else { return }
-        connection.isClosing = true
-        sayGoodbye(to: connection)
+    /// Closes a connection gracefully. The other owners forget it at once, and not only when its socket has closed.
+    func disconnect(_ connection: Connection) {
+        links.dismiss(connection)
+        connection.saidGoodbye = true
+        payments.subscriptions.ended(connection)
+        copies.connectionEnded(connection.id, "connection lost")
+        replicas.connectionEnded(connection)
     }
 }

@@ -1,28 +1,90 @@
 import SuanpanClearingModel
 import SuanpanRaft
 
+/// One turn of a group at applying its committed entries.
+struct ApplyTurn {
+    let group: Group
+    /// Entries that were read from the disk. They come before those in memory.
+    var loaded: ArraySlice<RaftEntry>
+    /// The size of the entries that this turn has taken from memory.
+    var bytes = 0
+}
+
+/// An entry that a replica has just applied. Its results are in `ClearingShard.decisions` or `DirectoryShard.replies`,
+/// until the replica applies the next entry.
+struct AppliedEntry {
+    let entry: RaftEntry
+    /// Whether it is the first entry of an epoch in a shard that clears payments.
+    var beginsEpoch = false
+    /// Whether this replica leads, and has become ready with this entry.
+    var makesReady = false
+}
+
 /// Applies committed entries. They come from memory if they are still there, otherwise from the log on disk.
-extension Engine {
+extension Replicas {
     /// One loop iteration may apply a read of every shard, and the peers must not miss this node meanwhile.
     private static let replayBytes = 256 << 10
 
-    func apply(_ group: Group) {
-        defer { queries.serve(group, in: self) }
-        guard !group.isReading, !group.lacksState, !group.comparison.isSpliced else { return }
-        // A leader refuses payments instead. The entries wait in the log, and not as memtables in memory.
-        if group.clearing?.areMemtablesBehind == true, !group.isLeader { return }
-        // A follower that catches up leaves the rest for the next iteration, so that its node goes on responding.
-        var bytes = 0
-        while group.applied < group.commit, group.isLeader || bytes < Self.replayBytes {
-            guard let entry = group.raft.entryInPlace(at: group.applied.next) else {
-                group.isReading = true
-                return readLog(group.shard, from: group.applied.next, maxBytes: Self.replayBytes, for: .apply(group))
-            }
-            guard group.isContinued(by: entry) else { return foundSplice(in: group) }
-            group.apply(entry, in: self)
-            bytes += entry.payload.count
+    /// Applies the next committed entry of a group. Returns `nil` when the turn is over.
+    func applyNext(_ turn: inout ApplyTurn) -> AppliedEntry? {
+        let group = turn.group
+        // During the read, a snapshot and newer entries may have replaced these entries. So each entry must still have
+        // the term that Raft's log names.
+        while let entry = turn.loaded.popFirst() {
+            guard entry.index == group.applied.next, entry.index <= group.commit,
+                group.raft.termInPlace(at: entry.index) == entry.term
+            else { continue }
+            return apply(entry, to: group)
         }
-        if let shard = group.clearing { updateRuns(of: shard) }
+        guard !group.isReading, !group.lacksState, !group.comparison.isSpliced else { return nil }
+        // A leader refuses payments instead. The entries wait in the log, and not as memtables in memory.
+        if group.clearing?.areMemtablesBehind == true, !group.isLeader { return nil }
+        // A follower that catches up leaves the rest for the next iteration, so that its node goes on responding.
+        guard group.applied < group.commit, group.isLeader || turn.bytes < Self.replayBytes else {
+            if let shard = group.clearing { updateRuns(of: shard) }
+            return nil
+        }
+        guard let entry = group.raft.entryInPlace(at: group.applied.next) else {
+            loadCommitted(of: group)
+            return nil
+        }
+        turn.bytes += entry.payload.count
+        return apply(entry, to: group)
+    }
+
+    /// Returns `nil` if the entry belongs to another history. The replica is then halted.
+    private func apply(_ entry: RaftEntry, to group: Group) -> AppliedEntry? {
+        guard group.isContinued(by: entry) else {
+            foundSplice(in: group)
+            return nil
+        }
+        let applied = group.apply(entry, in: context)
+        // A replay is faster than the notices, and must not pass a claim without comparing it.
+        if group.applied.rawValue % UInt64(Comparison.memory) == 0 {
+            for other in group.comparison.others.indices { compareHashes(of: group, with: other) }
+        }
+        if applied.makesReady { refusePostponed(group) }
+        if group.isCheckpointDue { takeCheckpoint(group) }
+        return applied
+    }
+
+    /// Reads the next committed entries, which are no longer in memory.
+    private func loadCommitted(of group: Group) {
+        group.isReading = true
+        let logBegins = group.logBegins
+        readLog(group.shard, from: group.applied.next, maxBytes: Self.replayBytes) { [unowned self] entries, failure in
+            // During the read, the replica may have been removed, or its log may have got a new start.
+            guard groups.contains(group), group.logBegins == logBegins else { return }
+            guard let failure else {
+                group.isReading = false
+                return raise(.loaded(group, entries))
+            }
+            // The group cannot apply this entry for now. The other replicas continue. `retryRead` tries again later.
+            group.readFailedAt = now
+            guard group.stuckSince == nil else { return }
+            group.stuckSince = now
+            context.emit(.committedEntryUnreadable, of: group.shard, ["reason": "\(failure)"])
+        }
     }
 
     /// Reads again after a second if the disk could not return the entries. Some errors pass, for example a lack of
@@ -36,20 +98,5 @@ extension Engine {
         if group.applied >= group.commit { (group.stuckSince, group.readFailedAt) = (nil, nil) }
         if let failed = group.readFailedAt, now - failed >= .seconds(1) { group.resumeApply() }
         return group.stuckSince.map { now - $0 } ?? MonotonicTime.Span(nanoseconds: 0)
-    }
-
-    /// Applies entries that the log has read from disk.
-    func applyRead(_ entries: [RaftEntry], _ group: Group) {
-        group.isReading = false
-        // During the read, a snapshot and newer entries may have replaced these entries. So each entry must still have
-        // the term that Raft's log names.
-        for entry in entries
-        where entry.index == group.applied.next && entry.index <= group.commit
-            && group.raft.termInPlace(at: entry.index) == entry.term
-        {
-            guard group.isContinued(by: entry) else { return foundSplice(in: group) }
-            group.apply(entry, in: self)
-        }
-        apply(group)
     }
 }

@@ -6,9 +6,9 @@ import SuanpanLogStore
 /// ```
 ///  apply ──due──▶ encode ──▶ wait until the own log is durable up to here ──▶ write ──▶ durable ──▶ delete segments
 /// ```
-/// A checkpoint covers only entries that are durable in this replica's own log. So if recovery finds one beyond
+/// A checkpoint covers only entries that are durable in this replica's own log. So if the log replay finds one beyond
 /// the end of the log that is no snapshot, the log has lost entries.
-extension Engine {
+extension Replicas {
     /// Takes a checkpoint of the applied state, unless another checkpoint is in progress.
     func takeCheckpoint(_ group: Group) {
         let infos = log.checkpoints(of: group.shard)
@@ -27,7 +27,7 @@ extension Engine {
         group.stateHashes.append(state)
         if group.stateHashes.count > 4 { group.stateHashes.removeFirst() }
         compareCheckpoints(of: group)
-        emit(
+        context.emit(
             .checkpoint, of: group.shard,
             ["index": "\(group.applied)", "hash": String(state.hash, radix: 16)])
     }
@@ -41,22 +41,21 @@ extension Engine {
             group.waitingCheckpoint = nil
             group.isCheckpointing = true
             log.keepCheckpoints(of: group.shard, before: dayOpenings(of: group))
-            log.writeCheckpoint(shard: group.shard, at: head, content: content, ops: &effects.disk)
+            log.writeCheckpoint(shard: group.shard, at: head, content: content, ops: &context.effects.disk)
         }
     }
 
     func checkpointDurable(_ shard: ShardID, _ index: LogIndex) {
         guard let group = groups[shard] else { return }
         group.isCheckpointing = false
-        snapshotReceiver.checkpointDurable(group, index, in: self)
-        expireSegments()
+        raise(.checkpointDurable(group, index))
     }
 
     func checkpointFailed(_ shard: ShardID, _ index: LogIndex, _ error: DiskError) {
         guard let group = groups[shard] else { return }
         group.isCheckpointing = false
-        snapshotReceiver.checkpointFailed(group, index, in: self)
-        emit(.checkpointNotWritten, of: shard, ["index": "\(index)", "error": "\(error)"])
+        raise(.checkpointFailed(group, index))
+        context.emit(.checkpointNotWritten, of: shard, ["index": "\(index)", "error": "\(error)"])
     }
 
     // MARK: Expiry
@@ -68,20 +67,25 @@ extension Engine {
     private static let encodedBytesAtOnce = 8 << 20
 
     /// Lets the log delete its oldest segments if nobody needs them.
-    func expireSegments() {
-        guard phase == .running || phase == .stopping else { return }
+    ///
+    /// - Parameter snapshot: the last entry of the snapshot that this node is sending, if there is one.
+    func expireSegments(snapshot: (shard: ShardID, index: LogIndex)?) {
+        guard context.isServing else { return }
         // A removed replica's entries stay until its log's new start is durable. A halted one may have the only copy.
         let shards = log.shards.filter { shard in
             !removals.contains { $0.shard == shard } && groups[shard]?.mayHaveOnlyCopy != true
         }
-        let retained = shards.map { (shard: $0, from: groups[$0].map(firstNeeded)) }
-        log.expire(retained: retained, ops: &effects.disk, events: &logEvents.waiting)
+        let retained = shards.map { shard in
+            let sent = snapshot?.shard == shard ? snapshot?.index : nil
+            return (shard: shard, from: groups[shard].map { firstNeeded($0, snapshot: sent) })
+        }
+        log.expire(retained: retained, ops: &context.effects.disk, events: &logEvents.waiting)
     }
 
     /// The entries that opened the kept days. The log stays from the first one on, because somebody may query its
     /// payments. The last checkpoint before each of them stays too, with the entries after it: an audit starts there.
     func dayOpenings(of group: Group) -> [LogIndex] {
-        configuration.discardsLog ? [] : group.clearing?.ledger.dayOpenings ?? []
+        context.configuration.discardsLog ? [] : group.clearing?.ledger.dayOpenings ?? []
     }
 
     /// The entries that the kept days need, and that this node's log lacks.
@@ -91,9 +95,9 @@ extension Engine {
 
     /// The first entry of a group that must stay in the log. Three things need entries: the retained days, the
     /// followers that receive entries, and a follower that is receiving a snapshot.
-    private func firstNeeded(_ group: Group) -> LogIndex {
+    private func firstNeeded(_ group: Group, snapshot: LogIndex?) -> LogIndex {
         var from = log.keepCheckpoints(of: group.shard, before: dayOpenings(of: group)) ?? group.applied.next
-        if let index = snapshotSender.index(of: group.shard) { from = min(from, index.next) }
+        if let snapshot { from = min(from, snapshot.next) }
         for follower in group.raft.followerStatus
         where follower.state == .replicate && now - follower.lastHeard < Self.followerTimeout {
             from = min(from, follower.match.next)
@@ -118,7 +122,7 @@ extension Engine {
         for offset in groups.all.indices {
             let position = (first + offset) % groups.all.count
             let group = groups.all[position]
-            guard active >= group.checkpointSegment + configuration.checkpointLagSegments else { continue }
+            guard active >= group.checkpointSegment + context.configuration.checkpointLagSegments else { continue }
             guard encodedBytes < Self.encodedBytesAtOnce else { return nextLaggard = position }
             if group.isReady, group.applied == group.raft.lastIndex,
                 group.applied == log.checkpoints(of: group.shard).first?.index
@@ -134,7 +138,7 @@ extension Engine {
 
     /// Writes the replica's fence to the log, so that a restart does not forget what the replica may not do.
     ///
-    /// Holes and a lost state are not written, because recovery finds them again at every start.
+    /// Holes and a lost state are not written, because the log replay finds them again at every start.
     func saveFence(of group: Group) {
         let fence = group.raft.fence.subtracting(.evident)
         guard fence != group.savedFence.subtracting(.evident) else { return }
@@ -143,14 +147,14 @@ extension Engine {
         // In a new group, every replica is recovering until the bootstrap ends. This is normal, so the event is not
         // important.
         let severity = group.raft.lastIndex == .zero ? EngineEvent.Severity.debug : .notice
-        emit(.fence, of: group.shard, ["fence": "\(fence)"], severity: severity)
+        context.emit(.fence, of: group.shard, ["fence": "\(fence)"], severity: severity)
     }
 
     /// Writes one closing mark when nothing was added to the log for half a second. The mark proves that everything
-    /// before it was durable. If recovery later finds damage there, it does not mistake the damage for a write that a
+    /// before it was durable. If a log replay later finds damage there, it does not mistake the damage for a write that a
     /// crash interrupted.
     func closeIdleLog() {
         if log.appendedThrough != logEnd.position { logEnd = (log.appendedThrough, now) }
-        if now - logEnd.since >= .milliseconds(500) { log.closeIdle(&effects.disk) }
+        if now - logEnd.since >= .milliseconds(500) { log.closeIdle(&context.effects.disk) }
     }
 }

@@ -1,9 +1,10 @@
 import SuanpanClearingModel
 import SuanpanLogStore
 import SuanpanRaft
+import SuanpanWire
 
-/// Handles the events of the log: recovery, durability, reads, damage.
-extension Engine {
+/// Reads from the log, and handles its events: the end of its replay, durability, damage, a full disk.
+extension Replicas {
     /// Handles events until no event is left. Handling an event may create new events: for example, the log responds at
     /// once if the requested entries are in memory.
     func drainLogEvents() {
@@ -17,44 +18,42 @@ extension Engine {
     private func handle(_ event: LogEvent) {
         switch event {
         case .recovered(let shards): recovered(shards)
-        case .recoveryFailed(let error): fail(configuration: !error.mayPass, "\(error)")
+        case .recoveryFailed(let error): context.fail(configuration: !error.mayPass, "\(error)")
         case .durable(let logSequence): durable(through: logSequence)
-        case .entries(let token, let entries): logRead(token, entries)
-        case .records(let token, let records): duplicateCheck.found(token, records, in: self)
-        case .readFailed(let token, let reason): logRead(token, [], failure: reason)
+        case .entries(let token, _), .records(let token, _), .readFailed(let token, _), .checkpointPiece(let token, _):
+            logReaders.removeValue(forKey: token)?(event)
+        case .checkpointOpened(let shard, let checkpoint): checkpointReaders.removeValue(forKey: shard)?(checkpoint)
         case .checkpointLoaded(let shard, let checkpoint): checkpointLoaded(shard, checkpoint)
-        case .checkpointOpened(let shard, let checkpoint): snapshotSender.opened(shard, checkpoint, in: self)
-        case .checkpointPiece(let token, let piece): snapshotSender.pieceRead(token, piece, in: self)
-        case .snapshotWritten(let shard, let index, let bytes): snapshotReceiver.written(shard, index, bytes, in: self)
-        case .snapshotFailed(let shard, let index, let error): snapshotReceiver.unwritten(shard, index, error, in: self)
+        case .snapshotWritten(let shard, let index, let bytes): raise(.snapshotWritten(shard, index, bytes: bytes))
+        case .snapshotFailed(let shard, let index, let error): raise(.snapshotFailed(shard, index, error))
         case .checkpointDurable(let shard, let index): checkpointDurable(shard, index)
         case .checkpointFailed(let shard, let index, let error): checkpointFailed(shard, index, error)
         case .checkpointDamaged(let shard, let index):
-            emit(.checkpointDamaged, of: shard, ["index": "\(index)"])
+            context.emit(.checkpointDamaged, of: shard, ["index": "\(index)"])
             if let group = groups[shard] { takeCheckpoint(group) }
         case .damaged(let shard, let from, let through, let file, let offset):
             foundDamage(shard, from: from, through: through, file: file, offset: offset)
         case .holesFilled(let shard): holesFilled(shard)
         case .logStartMoved(let shard, let index, _): groups[shard]?.raft.compact(through: index)
-        case .expired(let segment): emit(.segmentExpired, ["segment": "\(segment)"])
+        case .expired(let segment): context.emit(.segmentExpired, ["segment": "\(segment)"])
         case .freeSpace(let bytes): freeBytes = bytes
         case .diskFull(let bytes):
             freeBytes = bytes
             isDiskFull = true
-            emit(.diskFull, ["free_bytes": "\(bytes)"])
-            sendNotices()
-            housekeeping.transferAllLeaderships(in: self)
+            context.emit(.diskFull, ["free_bytes": "\(bytes)"])
+            raise(.noticeDue)
+            raise(.diskFull)
         case .diskRecovered(let bytes):
             freeBytes = bytes
             isDiskFull = false
-            emit(.diskRecovered, ["free_bytes": "\(bytes)"])
-            sendNotices()
+            context.emit(.diskRecovered, ["free_bytes": "\(bytes)"])
+            raise(.noticeDue)
         case .activeSegmentLost(let file):
-            fail(
+            context.fail(
                 "\(file) was removed, replaced or cut short while the node wrote to it, so it acknowledges no more. "
                     + "If the file or its directory was only moved, move it back. Then start the node again")
         case .failed(let error):
-            fail(
+            context.fail(
                 "the log cannot be written: \(error). What the page cache holds is unknown; the process ends. "
                     + "Check the disk, then start the node again")
         }
@@ -64,37 +63,72 @@ extension Engine {
     func scrub() {
         let pass = scrubber.progress.begun
         while scrubber.isDue(now) {
-            scrubber.step(&log, now: now, random: &random, ops: &effects.disk, events: &logEvents.waiting)
+            scrubber.step(
+                &log, now: now, random: &context.random, ops: &context.effects.disk, events: &logEvents.waiting)
         }
-        if scrubber.progress.begun > pass { maps.scrub(in: self) }
+        if scrubber.progress.begun > pass { raise(.scrubBegan) }
     }
 
-    /// Requests entries from the log. `logRead` receives them.
-    func readLog(_ shard: ShardID, from: LogIndex, maxBytes: Int, for purpose: LogRead) {
-        let token = token()
-        logReads[token] = purpose
+    var unsyncedBytes: Int { log.unsyncedBytes }
+
+    // MARK: Reads
+
+    // The result of every read goes to the closure of whoever asked, as with the sorted runs and the small files. The
+    // closure is never called before the function has returned.
+
+    /// Gets the entries that were read, or no entry and the reason.
+    typealias EntryReader = ([RaftEntry], ReadFailure?) -> Void
+
+    func readLog(_ shard: ShardID, from: LogIndex, maxBytes: Int, then: @escaping EntryReader) {
+        let token = expectEntries(then)
         log.read(
-            shard: shard, from: from, maxBytes: maxBytes, token: token, ops: &effects.disk, events: &logEvents.waiting)
+            shard: shard, from: from, maxBytes: maxBytes, token: token, ops: &context.effects.disk,
+            events: &logEvents.waiting)
     }
 
-    private func logRead(_ token: UInt64, _ entries: [RaftEntry], failure: ReadFailure? = nil) {
-        switch logReads.removeValue(forKey: token) {
-        case .apply(let group):
-            guard let failure else { return applyRead(entries, group) }
-            // The group cannot apply this entry for now. The other replicas continue. `retryRead` tries again later.
-            group.readFailedAt = now
-            guard group.stuckSince == nil else { return }
-            group.stuckSince = now
-            emit(.committedEntryUnreadable, of: group.shard, ["reason": "\(failure)"])
-        case .follower(let group, let follower):
-            if mayTakeTime(follower, in: group) { moves.sent(entries, in: self) }
-            raft(of: group) { $0.entriesLoaded(for: follower, entries, now: now, &$1) }
-        case .repair(let request, let node): respond(request, entries, to: node)
-        case .backup(let then): then(entries)
-        case .past(let shard, let past):
-            // Without a failure that the disk or damage has caused, the log does not have what is not in `entries`.
-            subscriptions.read(entries, isAll: failure ?? .notFound == .notFound, of: shard, past, in: self)
-        case nil: if let failure { duplicateCheck.notFound(token, "\(failure)", in: self) }
+    /// Reads entries, beginning with the one that has the record with this ordinal.
+    func readLog(_ shard: ShardID, from: Ordinal, maxBytes: Int, then: @escaping EntryReader) {
+        let token = expectEntries(then)
+        log.read(
+            shard: shard, from: from, maxBytes: maxBytes, token: token, ops: &context.effects.disk,
+            events: &logEvents.waiting)
+    }
+
+    /// Reads the first of these records, as many as are in one entry. `then` gets them, or none and the reason.
+    func readRecords(
+        _ ordinals: ArraySlice<Ordinal>, of shard: ShardID, then: @escaping ([StoredRecord], ReadFailure?) -> Void
+    ) {
+        let token = expect { event in
+            if case .records(_, let records) = event { then(records, nil) }
+            if case .readFailed(_, let failure) = event { then([], failure) }
         }
+        log.readRecords(
+            shard: shard, ordinals: ordinals, token: token, ops: &context.effects.disk, events: &logEvents.waiting)
+    }
+
+    /// Opens a checkpoint for reading. `then` gets `nil` if no checkpoint is usable.
+    func openCheckpoint(of shard: ShardID, at index: LogIndex, then: @escaping (OpenCheckpoint?) -> Void) {
+        checkpointReaders[shard] = then
+        log.openCheckpoint(shard: shard, at: index, ops: &context.effects.disk, events: &logEvents.waiting)
+    }
+
+    /// Reads bytes of an open checkpoint. `then` gets `nil` if the disk does not return them.
+    func readCheckpoint(_ section: CheckpointSection, offset: UInt64, count: Int, then: @escaping (Slab?) -> Void) {
+        let token = expect { if case .checkpointPiece(_, let piece) = $0 { then(piece) } }
+        log.readCheckpoint(section, offset: offset, count: count, token: token, ops: &context.effects.disk)
+    }
+
+    private func expectEntries(_ then: @escaping EntryReader) -> UInt64 {
+        expect { event in
+            if case .entries(_, let entries) = event { then(entries, nil) }
+            if case .readFailed(_, let failure) = event { then([], failure) }
+        }
+    }
+
+    /// Returns the token of a new read.
+    private func expect(_ then: @escaping (LogEvent) -> Void) -> UInt64 {
+        let token = context.token()
+        logReaders[token] = then
+        return token
     }
 }

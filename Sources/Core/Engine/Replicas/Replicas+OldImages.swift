@@ -2,49 +2,33 @@ import SuanpanClearingModel
 import SuanpanLogStore
 import SuanpanWire
 
-/// How far a node's log was durable in one of its runs.
-struct DiskMark: WireStruct, Equatable {
-    var incarnation = Incarnation.zero
-    /// A random number of the run.
-    var run: UInt64 = 0
-    var synced = LogAddress.zero
-
-    static let blank = DiskMark()
-
-    mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
-        try coder.field(&incarnation)
-        try coder.field(&run)
-        try coder.field(&synced)
-    }
-}
-
 /// Notices that this node was started from an old image of its disk. Such a disk looks intact, but has forgotten votes
 /// and acknowledgements. Each peer remembers the node's last `DiskMark` in memory, and its first notice names it. That
 /// notice comes before its Raft messages.
 ///
 /// Nobody notices it if all peers have restarted too: docs/operating/disasters.md.
-extension Engine {
+extension Replicas {
     /// The new mark replaces the one that the peer remembers. So it is blank until that one is checked, and until the
     /// fences that it may have caused would survive a crash.
     func diskMark(for peer: Peer) -> DiskMark {
         guard phase != .starting, peer.notice != nil, log.syncedThrough >= fencedAt else { return .blank }
-        return DiskMark(incarnation: me.incarnation, run: runNumber, synced: log.syncedAddress)
+        return DiskMark(incarnation: me.incarnation, boot: bootNumber, synced: log.syncedAddress)
     }
 
-    /// Lets all replicas recover like those with a damaged log, if a peer knows a longer log of an earlier run.
+    /// Lets all replicas recover like those with a damaged log, if a peer knows a longer log of an earlier boot.
     func checkDiskMarks() {
         guard let start = startAddress, !isOldImage else { return }
-        let witness = peers.first { peer in
+        let witness = links.peers.first { peer in
             guard let mark = peer.notice?.receiverMark else { return false }
-            return mark.incarnation == me.incarnation && mark.run != runNumber && mark.synced > start
+            return mark.incarnation == me.incarnation && mark.boot != bootNumber && mark.synced > start
         }
         guard let witness else { return }
         isOldImage = true
-        emit(
+        context.emit(
             .oldImage, ["peer": "\(witness.node)", "action": "if a shard then has no leader: suanpan cluster recover"])
         for group in groups.all { raft(of: group) { $0.distrustDisk(&$1) } }
         fencedAt = log.appendedThrough
     }
 
-    var runNumber: UInt64 { configuration.seed }
+    var bootNumber: UInt64 { context.configuration.seed }
 }

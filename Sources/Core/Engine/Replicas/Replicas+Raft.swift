@@ -1,9 +1,10 @@
+import SuanpanClearingModel
 import SuanpanLogStore
 import SuanpanRaft
 import SuanpanWire
 
 /// Connects Raft with the log, the network and the state machines.
-extension Engine {
+extension Replicas {
     /// Calls the Raft replica of a group, and then carries out the effects that the replica returns.
     @discardableResult
     func raft<Result>(of group: Group, _ call: (inout RaftReplica, inout [RaftEffect]) -> Result) -> Result {
@@ -28,42 +29,43 @@ extension Engine {
             persists.add(sequence, of: group, at: logSequence, now: now)
         case .persistHardState(let state, let sequence):
             persists.add(sequence, of: group, at: log.appendHardState(state, shard: group.shard), now: now)
-        case .send(let message): if group.comparison.trusts(message.to.node) { peer(message.to.node)?.add(message) }
+        case .send(let message):
+            if group.comparison.trusts(message.to.node) { links.peer(message.to.node)?.add(message) }
         case .committed(let index): group.commit = max(group.commit, index)
         case .becameLeader(let term):
             group.leaderSince = now
-            leaders.learn(me.node, leads: group.shard, in: term)
-            emit(.leader, of: group.shard, ["term": "\(term)"])
-            sendNotices()
+            links.leaders.learn(me.node, leads: group.shard, in: term)
+            context.emit(.leader, of: group.shard, ["term": "\(term)"])
+            raise(.noticeDue)
         case .becameFollower(let term, let leader):
             if group.leaderSince != nil {
                 group.leaderSince = nil
-                group.lostLeadership(in: self)
-                queries.failAll(group, in: self)
-                emit(.leadershipLost, of: group.shard, ["term": "\(term)"])
+                group.readyTerm = nil
+                raise(.lostLeadership(group))
+                context.emit(.leadershipLost, of: group.shard, ["term": "\(term)"])
             }
             guard let leader else { return }
-            leaders.learn(leader.node, leads: group.shard, in: term)
+            links.leaders.learn(leader.node, leads: group.shard, in: term)
             refusePostponed(group)
-        case .readReady(let token, let index): queries.confirmed(token, at: index, group, in: self)
-        case .readFailed(let token): queries.fail(token, group, in: self)
+        case .readReady(let token, let index): raise(.readConfirmed(group, token: token, index))
+        case .readFailed(let token): raise(.readRefused(group, token: token))
         case .loadEntries(let learner, let from, let maxBytes) where mayTakeTime(learner, in: group):
-            moves.read(group, for: learner, from: from, maxBytes: maxBytes, in: self)
-        case .loadEntries(let follower, let from, let maxBytes):
-            readLog(group.shard, from: from, maxBytes: maxBytes, for: .follower(group, follower))
-        case .needsSnapshot(let follower): snapshotSender.begin(of: group, to: follower, in: self)
-        case .quarantined(let replica): emit(.replicaQuarantined, of: group.shard, ["replica": "\(replica)"])
+            learnerReads.append((group, learner, from, maxBytes))
+            readForLearners()
+        case .loadEntries(let follower, let from, let maxBytes): load(for: follower, of: group, from: from, maxBytes)
+        case .needsSnapshot(let follower): raise(.needsSnapshot(group, follower: follower))
+        case .quarantined(let replica): context.emit(.replicaQuarantined, of: group.shard, ["replica": "\(replica)"])
         case .cameBackEmpty(let replica):
-            emit(
+            context.emit(
                 .replicaCameBackEmpty, of: group.shard,
                 [
                     "replica": "\(replica)",
                     "action": "where no quorum is left that has the data: suanpan cluster recover",
                 ])
-        case .halted(let reason): emit(.replicaHalted, of: group.shard, ["reason": "\(reason)"])
+        case .halted(let reason): context.emit(.replicaHalted, of: group.shard, ["reason": "\(reason)"])
         case .membershipCommitted(let membership):
-            emit(.membership, of: group.shard, ["members": "\(membership)"])
-            if group.isLeader { moves.hurry() }
+            context.emit(.membership, of: group.shard, ["members": "\(membership)"])
+            if group.isLeader { raise(.membershipCommitted) }
         }
     }
 
@@ -79,4 +81,82 @@ extension Engine {
     }
 
     func propose(_ payload: Slab, in group: Group) -> Proposal { raft(of: group) { $0.propose(payload, &$1) } }
+
+    // MARK: Inputs
+
+    /// Takes the Raft messages of one frame.
+    func step(_ reader: inout WireReader, from replica: ReplicaID) throws(WireError) {
+        while reader.left > 0 {
+            let message = try RaftMessage.decode(&reader)
+            guard message.from == replica, let group = groups[message.group],
+                group.comparison.trusts(replica.node)
+            else { continue }
+            raft(of: group) { $0.step(message, now: now, wall: wall, &$1) }
+        }
+    }
+
+    /// - Parameter hasReadSockets: if false, no replica suspects its leader or its followers.
+    func tick(hasReadSockets: Bool) {
+        for peer in links.peers where hasReadSockets && peer.fallsSilent(now: now) { suspect(peer) }
+        let syncAge = persists.age(now: now)
+        for group in groups.all {
+            let age = max(syncAge, retryRead(of: group))
+            raft(of: group) {
+                if !hasReadSockets { $0.holdFailureDetection(now) }
+                $0.tick(now: now, wall: wall, &$1)
+                $0.logSyncAge(age, now: now, &$1)
+            }
+            if group.postponed.isDue(now) { refusePostponed(group) }
+        }
+    }
+
+    /// If a node falls silent, its shards look for other leaders, as if its connection had ended. Nothing happens if it
+    /// was only stalled for a moment: the other replicas agree only if they miss the leader too.
+    private func suspect(_ peer: Peer) {
+        links.warnClients(of: peer)
+        let led = groups.all.filter { $0.raft.leader?.node == peer.node }
+        guard !led.isEmpty else { return }
+        let timeout = Int(peer.silence.timeout.milliseconds)
+        context.emit(.peerSilent, ["peer": "\(peer.node)", "milliseconds": "\(timeout)", "shards": "\(led.count)"])
+        for group in led { raft(of: group) { $0.peerLost(peer.node, now: now, &$1) } }
+    }
+
+    /// If a peer used this connection, the replicas forget the peer. Without a goodbye, they take it for failed.
+    func connectionEnded(_ connection: Connection) {
+        guard let peer = links.detachPeer(from: connection) else { return }
+        compareReplicas(with: peer)
+        guard !connection.saidGoodbye else { return }
+        for group in groups.all { raft(of: group) { $0.peerLost(peer.node, now: now, &$1) } }
+    }
+
+    /// Tells the followers of this node's leaders what is committed, if no entry has told them.
+    func broadcastCommits() {
+        for group in groups.all where group.isLeader { raft(of: group) { $0.broadcastCommit(&$1) } }
+    }
+
+    // MARK: Old entries for followers
+
+    /// Whether a follower is a learner of a shard that has all its voters. Otherwise the shard needs it soon.
+    func mayTakeTime(_ follower: ReplicaID, in group: Group) -> Bool {
+        let members = group.raft.membership
+        return members.isLearner(follower) && members.voters.count >= group.wanted.count
+            && members.voters.allSatisfy { $0 == me || links.peer($0.node)?.replica == $0 }
+    }
+
+    /// Begins the waiting reads that the copy rate allows now.
+    func readForLearners() {
+        while now >= learnerBudget.due, let (group, learner, from, maxBytes) = learnerReads.popFirst() {
+            if group.isLeader { load(for: learner, of: group, from: from, maxBytes) }
+        }
+    }
+
+    private func load(for follower: ReplicaID, of group: Group, from: LogIndex, _ maxBytes: Int) {
+        readLog(group.shard, from: from, maxBytes: maxBytes) { [unowned self] entries, _ in
+            guard groups.contains(group) else { return }
+            if mayTakeTime(follower, in: group) {
+                learnerBudget.spend(entries.reduce(0) { $0 + $1.payload.count }, rate: copyRate, now: now)
+            }
+            raft(of: group) { $0.entriesLoaded(for: follower, entries, now: now, &$1) }
+        }
+    }
 }

@@ -34,7 +34,35 @@ struct PostponedRefusals {
     }
 }
 
-extension Engine {
+/// Refuses the requests that a replica cannot serve.
+extension Replicas {
+    /// Refuses a request. If another node could serve it, the refusal names the shard's leader.
+    func refuse(
+        _ reply: ReplyAddress, shard: ShardID, _ code: RefusalCode, inDoubt: Bool = false, record: Int? = nil,
+        message: String = ""
+    ) {
+        let leader = code == .notLeader || code == .unavailable ? leader(of: shard) : nil
+        links.refuse(reply, shard: shard, code, inDoubt: inDoubt, record: record, message: message, leader: leader)
+    }
+
+    /// The node to which a refusal sends the client; `nil` = not known.
+    private func leader(of shard: ShardID) -> NodeID? {
+        guard let known = links.leaders[shard] else { return nil }
+        guard let group = groups[shard] else { return known.node }
+        // A new leader names itself to those who have waited for the end of its election.
+        if known.node == me.node { return group.isReady ? me.node : nil }
+        // After this replica has lost its leader, `leaders` names that one until there is a new one.
+        return group.raft.leader != nil || known.term > group.raft.term ? known.node : nil
+    }
+
+    /// Refuses a request to a leader whose ledger has not begun the epoch yet. Returns whether it did.
+    func refusesForEpoch(_ reply: ReplyAddress, _ group: Group) -> Bool {
+        guard group.ledger.epoch < context.map.epoch else { return false }
+        let message = "epoch \(context.map.epoch) has not begun: if that lasts, see 'suanpan cluster status'"
+        refuse(reply, shard: group.shard, .unavailable, message: message)
+        return true
+    }
+
     /// Refuses a request for a shard that this node does not lead, or does not lead yet.
     func refuseAsFollower(_ reply: ReplyAddress, _ group: Group) {
         let hasLeader = group.raft.leader != nil && !group.isLeader

@@ -17,7 +17,7 @@ struct Horizons {
 }
 
 /// Lets the runs follow the ledgers, and gives them their share of the event loop.
-extension Engine {
+extension Replicas {
     /// Items that a node sorts into runs in a tick, and for each record that it applies. A slot is sorted five times in
     /// its life. So the runs keep up with any load, and take about half a millisecond at a time otherwise.
     private static let (itemsPerTick, itemsPerRecord) = (16_384, 8)
@@ -33,22 +33,25 @@ extension Engine {
         shard.areRunsBehind = shard.runBacklog >= Limits.runBacklog
         shard.areMemtablesBehind =
             max(shard.idRuns.memtableBacklog, shard.refundRuns.memtableBacklog) >= Limits.runBacklog
-        shard.horizons.note(durable: runs.durableEnd(of: shard.shard), now: now, delay: configuration.horizonDelay)
+        shard.horizons.note(
+            durable: runs.durableEnd(of: shard.shard), now: now, delay: context.configuration.horizonDelay)
     }
 
     func tickRuns() {
         for event in runs.takeEvents() { report(event) }
         for shard in groups.clearing { updateRuns(of: shard) }
         runs.tick(now: now)
-        let applied = Int(metrics.appliedRecords - runWork.appliedRecords)
-        runWork = (min(runWork.items, 0) + Self.itemsPerTick + Self.itemsPerRecord * applied, metrics.appliedRecords)
+        let applied = Int(context.metrics.appliedRecords - runWork.appliedRecords)
+        runWork = (
+            min(runWork.items, 0) + Self.itemsPerTick + Self.itemsPerRecord * applied, context.metrics.appliedRecords
+        )
         stepRuns()
     }
 
     /// Goes on with the items that this tick has left. Steps wait for the disk, so a tick alone would be too rare.
     func stepRuns() {
         guard runWork.items > 0 else { return }
-        let reserve = UInt64(configuration.logOptions.diskReserveBytes)
+        let reserve = UInt64(context.configuration.logOptions.diskReserveBytes)
         let room = isDiskFull ? 0 : max(freeBytes ?? 0, reserve) - reserve
         runWork.items -= runs.step(items: runWork.items, now: now, room: room)
     }
@@ -56,26 +59,23 @@ extension Engine {
     private func report(_ event: RunEvent) {
         switch event {
         case .damaged(let name, let reason):
-            emit(.runDamaged, of: name.shard, ["file": "\(FileName.run(name))", "reason": reason])
+            context.emit(.runDamaged, of: name.shard, ["file": "\(FileName.run(name))", "reason": reason])
         case .repaired(let name, let bytes):
-            emit(.runRepaired, of: name.shard, ["file": "\(FileName.run(name))", "fetched_bytes": "\(bytes)"])
+            context.emit(.runRepaired, of: name.shard, ["file": "\(FileName.run(name))", "fetched_bytes": "\(bytes)"])
         case .notWritten(let name, let error):
-            emit(.runNotWritten, of: name.shard, ["file": "\(FileName.run(name))", "error": "\(error)"])
+            context.emit(.runNotWritten, of: name.shard, ["file": "\(FileName.run(name))", "error": "\(error)"])
         case .decidedTwice(let name, let ids):
             // Stopping would not help: all replicas would stop at the same place for ever.
-            metrics.idsDecidedTwice += UInt64(ids)
-            emit(
+            context.metrics.idsDecidedTwice += UInt64(ids)
+            context.emit(
                 .idDecidedTwice, of: name.shard,
                 ["file": "\(FileName.run(name))", "ids": "\(ids)", "action": "suanpan audit"])
         }
     }
 
-    /// Number of ordinals whose runs this node's replica of a shard lacks or has found damaged. 0 = it is whole.
-    package func missingRunRecords(of shard: ShardID) -> UInt64 { groups[shard]?.clearing?.missingRunRecords ?? 0 }
-
-    /// The connected nodes whose replicas of a shard say that they are whole.
-    func wholePeers(of group: Group) -> [NodeID] {
-        reachableMembers(of: group).filter { peer($0)?.isWhole(group.shard) == true }
+    /// The connected nodes whose replicas of a shard say that they have all sorted runs.
+    func peersWithAllRuns(of group: Group) -> [NodeID] {
+        reachableMembers(of: group).filter { links.peer($0)?.hasAllRuns(of: group.shard) == true }
     }
 }
 

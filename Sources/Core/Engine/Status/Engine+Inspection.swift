@@ -45,19 +45,19 @@ package struct ResourceInspection: Hashable, Sendable {
 // Functions for checks from outside the engine. They change nothing.
 extension Engine {
     /// Number of groups on this node. Groups appear during recovery, and come and go when replicas move.
-    package var inspectedGroups: Int { groups.all.count }
+    package var inspectedGroups: Int { replicas.groups.all.count }
 
     /// 64 bits that change when the group changes. `position` is the group's position in shard order. O(1), so fast
     /// enough for every loop iteration.
     package func inspectionStamp(_ position: Int) -> UInt64 {
-        let group = groups.all[position]
+        let group = replicas.groups.all[position]
         let indexes = group.applied.rawValue << 32 ^ group.commit.rawValue ^ UInt64(group.shard.rawValue) << 48
         return group.raft.inspectStamp() ^ (indexes &* 0xBF58_476D_1CE4_E5B9)
     }
 
     /// Returns the state of a group. `position` is the group's position in shard order. O(1).
     package func inspectGroup(_ position: Int) -> GroupInspection {
-        let group = groups.all[position]
+        let group = replicas.groups.all[position]
         return GroupInspection(
             shard: group.shard, raft: group.raft.inspect(), commit: group.commit, applied: group.applied,
             runningHash: group.clearing?.ledger.runningHash ?? 0, directoryVersion: group.ledger.directoryVersion)
@@ -65,42 +65,50 @@ extension Engine {
 
     /// The groups that this node leads, and that wait for an operator to confirm the date. O(groups).
     package var shardsAwaitingDate: [ShardID] {
-        groups.all.filter { $0.isReady && $0.awaitsDate(in: self) }.map(\.shard)
+        replicas.groups.all.filter { $0.isReady && $0.awaitsDate(in: context) }.map(\.shard)
     }
 
     /// The address of the log's next write batch.
-    package var logEndAddress: LogAddress { log.lastAddress }
+    package var logEndAddress: LogAddress { replicas.log.lastAddress }
 
     /// How far this node knows the log of a peer to be durable.
     package func knownLogEnd(of replica: ReplicaID) -> LogAddress? {
-        peer(replica.node).flatMap { $0.mark.incarnation == replica.incarnation ? $0.mark.synced : nil }
+        links.peer(replica.node).flatMap { $0.mark.incarnation == replica.incarnation ? $0.mark.synced : nil }
     }
 
     /// Whether this node has found that its disk is an old image, and would still know it after a crash.
-    package var hasFencedOldImage: Bool { isOldImage && phase != .starting && log.syncedThrough >= fencedAt }
+    package var hasFencedOldImage: Bool {
+        replicas.isOldImage && phase != .starting && replicas.log.syncedThrough >= replicas.fencedAt
+    }
 
     /// The current membership of a group. Empty if this node has no replica of the group.
-    package func membership(of shard: ShardID) -> Membership { groups[shard]?.raft.inspectMembership() ?? .empty }
+    package func membership(of shard: ShardID) -> Membership {
+        replicas.groups[shard]?.raft.inspectMembership() ?? .empty
+    }
 
     /// The term of an entry in a replica's log; `nil` if the entry is not in the log.
-    package func term(of shard: ShardID, at index: LogIndex) -> Term? { groups[shard]?.raft.termInPlace(at: index) }
+    package func term(of shard: ShardID, at index: LogIndex) -> Term? {
+        replicas.groups[shard]?.raft.termInPlace(at: index)
+    }
 
     /// The entry that opened a shard's oldest kept day; `nil` if the replica keeps no day.
-    package func firstKeptEntry(of shard: ShardID) -> LogIndex? { groups[shard].flatMap { dayOpenings(of: $0).min() } }
+    package func firstKeptEntry(of shard: ShardID) -> LogIndex? {
+        replicas.groups[shard].flatMap { replicas.dayOpenings(of: $0).min() }
+    }
 
     /// Calls `body` for every other shard, with the state of the credit streams to and from that shard. O(shards).
     package func forEachStream(of shard: ShardID, _ body: (ShardID, StreamInspection) -> Void) {
-        guard let ledger = groups[shard]?.clearing?.ledger else { return }
+        guard let ledger = replicas.groups[shard]?.clearing?.ledger else { return }
         for other in 1..<UInt16(ledger.shardCount) + 1 where other != shard.rawValue {
             body(ShardID(other), ledger.inspectStream(with: ShardID(other)))
         }
     }
 
     /// The encoded state of a shard that clears payments. Equal states have equal encodings. O(state).
-    package func encodedState(of shard: ShardID) -> Slab? { groups[shard]?.clearing?.ledger.encodeState() }
+    package func encodedState(of shard: ShardID) -> Slab? { replicas.groups[shard]?.clearing?.ledger.encodeState() }
 
     /// The hash of a group's complete state. O(state).
-    package func stateHash(of shard: ShardID) -> UInt64? { groups[shard]?.ledger.stateHash }
+    package func stateHash(of shard: ShardID) -> UInt64? { replicas.groups[shard]?.ledger.stateHash }
 
     /// What a shard's index contains for an id, or `nil`.
     ///
@@ -108,58 +116,63 @@ extension Engine {
     package func indexHit(
         of id: TransactionID, in shard: ShardID, files: (FileName) -> UnsafeRawBufferPointer? = { _ in nil }
     ) -> IndexHit? {
-        guard let shard = groups[shard]?.clearing else { return nil }
+        guard let shard = replicas.groups[shard]?.clearing else { return nil }
         return shard.ledger.lookup(id) { shard.runs($0).inspect($1, in: $2, files: files) }
     }
 
     /// The runs of a shard that this node believes to be complete and undamaged.
     package func soundRuns(of shard: ShardID) -> [RunName] {
-        RunKind.allCases.flatMap { runs.set($0, of: shard)?.soundNames ?? [] }
+        RunKind.allCases.flatMap { replicas.runs.set($0, of: shard)?.soundNames ?? [] }
     }
 
     /// Whether a shard has no index for the id's business day, and so cannot tell whether the id was used.
     package func isExpired(_ id: TransactionID, in shard: ShardID) -> Bool {
-        groups[shard]?.clearing?.ledger.isExpired(id.day) ?? false
+        replicas.groups[shard]?.clearing?.ledger.isExpired(id.day) ?? false
     }
 
     /// Calls `body` for every participant of the shard, with the participant's available liquidity.
     /// O(participants).
     package func forEachAvailable(in shard: ShardID, _ body: (ParticipantID, Int128) -> Void) {
-        groups[shard]?.clearing?.ledger.forEachAvailable(body)
+        replicas.groups[shard]?.clearing?.ledger.forEachAvailable(body)
     }
 
     /// The last settlement window that a shard's replica has closed; 0 = none.
-    package func closedThrough(in shard: ShardID) -> WindowID { groups[shard]?.clearing?.ledger.closedThrough ?? .zero }
+    package func closedThrough(in shard: ShardID) -> WindowID {
+        replicas.groups[shard]?.clearing?.ledger.closedThrough ?? .zero
+    }
 
     /// A replica's report of a closed window; `nil` if it has none.
     package func report(of window: WindowID, in shard: ShardID) -> (rows: [SettlementRow], hash: UInt64)? {
-        groups[shard]?.clearing?.ledger.report(of: window)
+        replicas.groups[shard]?.clearing?.ledger.report(of: window)
     }
 
     /// Measures what the node keeps in memory. O(groups × shards + connections), so too slow for every loop iteration.
     package func inspectResources() -> ResourceInspection {
         var found = ResourceInspection(
-            unsyncedBytes: log.unsyncedBytes, recordInquiries: duplicateCheck.inquiries.count,
-            originalReads: duplicateCheck.readCount, reads: queries.ids.used, groups: groups.all.count)
-        found.pipelineRecords = configuration.pipelineRecords
-        found.pageReads = pageReads.count
-        for group in groups.all {
+            unsyncedBytes: replicas.log.unsyncedBytes, recordInquiries: payments.duplicateCheck.inquiries,
+            originalReads: payments.duplicateCheck.readCount, reads: payments.queries.ids.used,
+            groups: replicas.groups.all.count)
+        found.pipelineRecords = context.configuration.pipelineRecords
+        found.pageReads = payments.pageReads.count
+        for group in replicas.groups.all {
             found.cachedBytes = max(found.cachedBytes, group.raft.cachedBytes)
             found.uncommittedEntries = max(found.uncommittedEntries, group.raft.inspectProposals())
             found.postponedRefusals += group.postponed.count
         }
-        for shard in groups.clearing {
-            found.queuedRecords = max(found.queuedRecords, shard.queuedRecords)
-            let newest = shard.proposed.last?.entry.records ?? 0
-            found.pipelinedRecords = max(found.pipelinedRecords, shard.proposedRecords - newest)
+        for leader in payments.shardLeaders {
+            found.queuedRecords = max(found.queuedRecords, leader.queuedRecords)
+            let newest = leader.proposed.last?.entry.records ?? 0
+            found.pipelinedRecords = max(found.pipelinedRecords, leader.proposedRecords - newest)
+            for stream in leader.incoming { found.waitingBatches = max(found.waitingBatches, stream.waiting.count) }
+        }
+        for shard in replicas.groups.clearing {
             found.openDays = max(found.openDays, shard.ledger.openDays.count)
-            for stream in shard.incoming { found.waitingBatches = max(found.waitingBatches, stream.waiting.count) }
-            for destination in 1..<shard.outgoing.count {
+            for destination in 1...shard.ledger.shardCount {
                 let unconfirmed = shard.ledger.unconfirmedBatches(to: ShardID(UInt16(destination)))
                 found.unconfirmedBatches = max(found.unconfirmedBatches, unconfirmed.count)
             }
         }
-        for connection in connections.all {
+        for connection in links.connections.all {
             found.connectionRequests = max(found.connectionRequests, connection.pendingRequests)
             found.connectionBytes = max(found.connectionBytes, connection.pendingBytes)
             found.outputBytes = max(found.outputBytes, connection.output.byteCount)

@@ -3,53 +3,6 @@ import SuanpanGrowth
 import SuanpanMeters
 import SuanpanWire
 
-/// Counters since the start of the engine. They only grow. Values that can also fall are read from the engine itself.
-package struct EngineMetrics: Sendable {
-    package internal(set) var connectionsOpened: UInt64 = 0
-    package internal(set) var connectionsClosed: UInt64 = 0
-    package internal(set) var bytesReceived: UInt64 = 0
-    package internal(set) var bytesSent: UInt64 = 0
-    package internal(set) var malformedFrames: UInt64 = 0
-    package internal(set) var truncatedFrames: UInt64 = 0
-    package internal(set) var submittedRecords: UInt64 = 0
-    package internal(set) var appliedRecords: UInt64 = 0
-    package internal(set) var duplicateChecks: UInt64 = 0
-    package internal(set) var elections: UInt64 = 0
-    package internal(set) var checkpoints: UInt64 = 0
-    package internal(set) var recordsFetched: UInt64 = 0
-    package internal(set) var snapshotsSent: UInt64 = 0
-    package internal(set) var snapshotsInstalled: UInt64 = 0
-    package internal(set) var damagedRecords: UInt64 = 0
-    package internal(set) var statesLost: UInt64 = 0
-    package internal(set) var repairRequests: UInt64 = 0
-    package internal(set) var repairedEntries: UInt64 = 0
-    package internal(set) var backfillRequests: UInt64 = 0
-    package internal(set) var backfilledEntries: UInt64 = 0
-    package internal(set) var pageReads: UInt64 = 0
-    package internal(set) var facts: UInt64 = 0
-    package internal(set) var damagedRuns: UInt64 = 0
-    package internal(set) var fetchedRunBytes: UInt64 = 0
-    package internal(set) var idsDecidedTwice: UInt64 = 0
-    package internal(set) var stateHashMismatches: UInt64 = 0
-    package internal(set) var creditBatchesSent: UInt64 = 0
-    package internal(set) var notifications: UInt64 = 0
-    package internal(set) var expiredFrames: UInt64 = 0
-    package internal(set) var commitTime = DurationHistogram()
-    package internal(set) var failoverTime = DurationHistogram()
-    /// Decisions by outcome code, and by status code. Each decision is counted in both lists.
-    package var outcomes = [UInt64](repeating: 0, count: 256)
-    package var statuses = [UInt64](repeating: 0, count: 256)
-    /// Refused requests, by `RefusalCode`.
-    package var refused = [UInt64](repeating: 0, count: 256)
-
-    mutating func count(_ decisions: ArraySlice<Decision>) {
-        for decision in decisions {
-            outcomes[Int(decision.outcomeCode)] += 1
-            statuses[Int(decision.statusCode)] += 1
-        }
-    }
-}
-
 extension Engine {
     /// Reading all of them costs O(participants + shards²), so it is too slow for every loop iteration.
     package static var meters: [Meter<Engine>] {
@@ -99,7 +52,7 @@ extension Engine {
                     + "positions and reservations. Each shard checks only its own ledger. It must be 0.",
                 by: ["currency"]
             ) { engine, page in
-                let all = engine.groups.clearing.flatMap { $0.ledger.imbalances() }
+                let all = engine.replicas.groups.clearing.flatMap { $0.ledger.imbalances() }
                 for currency in Set(all.map(\.currency)).sorted() {
                     page.add(all.filter { $0.currency == currency }.reduce(0) { $0 + $1.amount }, letters(currency))
                 }
@@ -121,7 +74,7 @@ extension Engine {
                     + "10 s of a delay in the shard. A retry counts again.",
                 by: ["shard", "cause"]
             ) { engine, page in
-                for shard in engine.groups.clearing {
+                for shard in engine.replicas.groups.clearing {
                     page.add(shard.availability.refused, "\(shard.shard)", "refused")
                     page.add(shard.availability.bankBlamed, "\(shard.shard)", "bankBlamed")
                 }
@@ -146,7 +99,8 @@ extension Engine {
                 \.clockJumpSeconds),
 
             // The disk, damage and repair
-            Meter("suanpan_log_unsynced_bytes", "Bytes handed to the log and not yet durable.", \.unsyncedBytes),
+            Meter(
+                "suanpan_log_unsynced_bytes", "Bytes handed to the log and not yet durable.", \.replicas.unsyncedBytes),
             Meter("suanpan_disk_free_bytes", "Free space of the data directory.", \.freeBytes),
             Meter("suanpan_checkpoints_total", "Checkpoints started.", \.metrics.checkpoints),
             Meter("suanpan_snapshots_sent_total", "Snapshots sent to other nodes.", \.metrics.snapshotsSent),
@@ -214,7 +168,8 @@ extension Engine {
             Meter("suanpan_replicas_wanted", "Replicas that the map wants on this node.") {
                 $0.map.shards(of: $0.me.node).count
             },
-            Meter("suanpan_replicas_held", "Replicas that this node has, learners included.", \.groups.all.count),
+            Meter(
+                "suanpan_replicas_held", "Replicas that this node has, learners included.", \.replicas.groups.all.count),
             .ofShard("suanpan_shard_learner", "1 where this replica is a learner.") { $0.isLearner($1) ? 1 : 0 },
             Meter(
                 "suanpan_node_state",
@@ -226,7 +181,7 @@ extension Engine {
                 for node in map.incarnations.map(\.node) where map.topology.node(node) == nil {
                     page.add(1, "\(node)", "dropped")
                 }
-                for node in engine.deadNodes { page.add(1, "\(node)", "dead") }
+                for node in engine.placement.deadNodes { page.add(1, "\(node)", "dead") }
             },
             Meter(
                 "suanpan_move_progress_ratio",
@@ -246,9 +201,9 @@ extension Engine {
                 "For each dead node: its replicas that no other node can take. Only the directory's leader has it.",
                 by: ["member"]
             ) { engine, page in
-                guard !engine.deadNodes.isEmpty else { return }
+                guard !engine.placement.deadNodes.isEmpty else { return }
                 let planner = Planner(engine.census)
-                for node in engine.deadNodes { page.add(planner.stranded(on: node).count, "\(node)") }
+                for node in engine.placement.deadNodes { page.add(planner.stranded(on: node).count, "\(node)") }
             },
 
             // Shards
@@ -265,7 +220,7 @@ extension Engine {
             .ofShard("suanpan_shard_commit_index", "Commit index.") { $1.commit.rawValue },
             .ofShard("suanpan_shard_applied_index", "Applied index.") { $1.applied.rawValue },
             .ofShard("suanpan_shard_queue_records", "Records admitted and not yet applied.") {
-                $1.clearing?.queuedRecords ?? 0
+                $0.payments.leader(of: $1.shard)?.queuedRecords ?? 0
             },
             .ofShard("suanpan_shard_follower_lag_entries", "Replication lag of the slowest follower.") {
                 $1.raft.followerStatus.map(\.lag).max() ?? 0
@@ -274,7 +229,7 @@ extension Engine {
                 $1.clearing?.unconfirmedBatchCount ?? 0
             },
             .ofShard("suanpan_shard_halted_streams", "Halted credit streams. It must be 0.") {
-                $1.clearing?.stoppedCredits.count ?? 0
+                $1.clearing.map($0.payments.stoppedCredits)?.count ?? 0
             },
             .ofShard("suanpan_shard_closed_window", "The last settlement window that the shard has closed; 0 = none.") {
                 $1.clearing?.ledger.closedThrough.rawValue ?? 0
@@ -292,7 +247,7 @@ extension Engine {
             },
             .ofShard(
                 "suanpan_shard_damaged_entries", "Entries of this node's log that cannot be read back: being repaired."
-            ) { $0.damagedEntries($1) },
+            ) { $0.replicas.damagedEntries($1) },
             .ofShard(
                 "suanpan_shard_not_voting", "1 where this replica is not voting, and is no learner; /healthz says why."
             ) {
@@ -301,13 +256,13 @@ extension Engine {
             .ofShard(
                 "suanpan_shard_ledger_time_ahead_seconds",
                 "How far ledger time is ahead of the leader's clock, after clocks went back."
-            ) { $0.ledgerAheadMicros(of: $1).map { Double($0) / 1e6 } },
+            ) { $0.payments.ledgerAheadMicros(of: $1).map { Double($0) / 1e6 } },
             Meter(
                 "suanpan_shard_blocked",
                 "1 for each reason why money cannot move. Only leaders have it; /status says more.",
                 by: ["shard", "reason"]
             ) { engine, page in
-                for shard in engine.groups.all.map(\.shard) {
+                for shard in engine.replicas.groups.all.map(\.shard) {
                     for blocker in engine.blockers(of: shard) { page.add(1, "\(shard)", blocker.kind.rawValue) }
                 }
             },
@@ -315,7 +270,7 @@ extension Engine {
                 "suanpan_shard_table_fill_ratio",
                 "Utilisation of each bounded table of the ledger. At 1, it refuses more.", by: ["shard", "table"]
             ) { engine, page in
-                for group in engine.groups.all {
+                for group in engine.replicas.groups.all {
                     for fill in group.ledger.tableFills { page.add(fill.ratio, "\(group.shard)", fill.table.rawValue) }
                 }
             },
@@ -323,7 +278,7 @@ extension Engine {
                 "suanpan_shard_credits_in_flight_minor_units", "Money in open and unconfirmed credit batches.",
                 by: ["shard", "currency"]
             ) { engine, page in
-                for shard in engine.groups.clearing {
+                for shard in engine.replicas.groups.clearing {
                     for balance in shard.ledger.balances() {
                         page.add(balance.creditsInFlight, "\(shard.shard)", letters(balance.currency))
                     }
@@ -333,7 +288,7 @@ extension Engine {
     }
 
     /// `nil` unless this node leads the directory. So the cluster has each move once.
-    private var plannedCensus: Census? { groups[.directory]?.isReady == true ? census : nil }
+    private var plannedCensus: Census? { replicas.groups[.directory]?.isReady == true ? census : nil }
 
     /// A replica that is no voter for a worse reason does not count.
     private func isLearner(_ group: Group) -> Bool { notVoting(group.shard) == Self.learning }
@@ -349,13 +304,15 @@ extension Meter<Engine> {
         _ name: String, _ help: String, _ value: @escaping (Engine, Group) -> (some MetricsText.Value)?
     ) -> Self {
         Meter(name, help, by: ["shard"]) { engine, page in
-            for group in engine.groups.all { if let value = value(engine, group) { page.add(value, "\(group.shard)") } }
+            for group in engine.replicas.groups.all {
+                if let value = value(engine, group) { page.add(value, "\(group.shard)") }
+            }
         }
     }
 }
 
 extension ClearingShard {
     fileprivate var unconfirmedBatchCount: Int {
-        (1..<outgoing.count).reduce(0) { $0 + ledger.unconfirmedBatches(to: ShardID(UInt16($1))).count }
+        (1...ledger.shardCount).reduce(0) { $0 + ledger.unconfirmedBatches(to: ShardID(UInt16($1))).count }
     }
 }

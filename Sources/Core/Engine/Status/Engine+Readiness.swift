@@ -7,21 +7,21 @@ extension Engine {
     package var unreadiness: [String] {
         guard isRunning else { return ["recovering or stopping"] }
         if isDropped { return ["it is decommissioned; do: stop it"] }
-        let asleep = map.shards(of: me.node).filter { groups[$0] == nil }
+        let asleep = context.map.shards(of: me.node).filter { replicas.groups[$0] == nil }
         if let reason = asleep.compactMap(notVoting).first { return ["\(reason.why); do: \(reason.advice)"] }
         if !asleep.isEmpty { return ["it is getting new replicas; do: wait"] }
-        let replicas = groups.all.filter { !$0.isLeftOver }.compactMap { group -> String? in
+        let reasons = replicas.groups.all.filter { !$0.isLeftOver }.compactMap { group -> String? in
             let name = "\(group.shard.isDirectory ? "" : "shard ")\(group.shard)"
             if let notVoting = notVoting(group.shard) { return "\(name): \(notVoting.why); do: \(notVoting.advice)" }
             // If no peer has the runs, waiting would not help.
-            if missingRunRecords(of: group.shard) > 0, !wholePeers(of: group).isEmpty {
+            if missingRunRecords(of: group.shard) > 0, !replicas.peersWithAllRuns(of: group).isEmpty {
                 return "\(name): it is fetching runs; do: wait"
             }
             if isBackfilling(group) { return "\(name): it is fetching old entries; do: wait" }
             if isInSync(group.shard) { return nil }
             return "\(name): \(group.raft.leaderIsLive ? "it is catching up" : "it has no leader yet"); do: wait"
         }
-        return replicas
+        return reasons
             + unmetMembers.map {
                 "node \($0.node) runs, but is not connected: \($0.absence ?? "?"); do: check names and addresses"
             }
@@ -29,14 +29,14 @@ extension Engine {
 
     /// Whether this node's replica applies within a second what the leader commits.
     package func isInSync(_ shard: ShardID) -> Bool {
-        groups[shard].map { $0.catchUp.isLevel(applied: $0.applied, now: now) } ?? false
+        replicas.groups[shard].map { $0.catchUp.isLevel(applied: $0.applied, now: now) } ?? false
     }
 
     /// Whether the replica lacks old entries, and a peer lacks fewer.
     private func isBackfilling(_ group: Group) -> Bool {
-        let missing = report(of: group).missingEntries
+        let missing = placement.report(of: group).missingEntries
         return missing > 0
-            && peers.contains { peer in
+            && links.peers.contains { peer in
                 guard let theirs = peer.report?[group.shard] else { return false }
                 return theirs.progress > .unfit && theirs.missingEntries < missing
             }
@@ -45,9 +45,9 @@ extension Engine {
     /// The nodes that share a shard with this one and are connected to others, but that this process has never met. Two
     /// nodes that have both moved may know only each other's old address. They are no quorum if the third one stops.
     private var unmetMembers: [Peer] {
-        peers.filter { peer in
-            peer.heardAt == nil && peers.contains { $0.notice?.links.contains(peer.node) ?? false }
-                && groups.all.contains { $0.memberNodes.contains(peer.node) }
+        links.peers.filter { peer in
+            peer.heardAt == nil && links.peers.contains { $0.notice?.links.contains(peer.node) ?? false }
+                && replicas.groups.all.contains { $0.memberNodes.contains(peer.node) }
         }
     }
 }

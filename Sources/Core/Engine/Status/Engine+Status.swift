@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanLogStore
 import SuanpanWire
 
 /// Reports the state of this node and of every group.
@@ -10,26 +11,21 @@ extension Engine {
     /// two.
     private static let electionWait = MonotonicTime.Span.seconds(4)
 
-    /// What to do with a node whose data is of no use to its shards any more. It may have payments that no other has.
-    static func newDisk(for node: NodeID) -> String {
-        "stop node \(node), move its data directory to a safe place, and start it again"
-    }
-
     /// Why this node's replica of a shard is not voting: the others cannot rely on it for their quorum. `nil` = it
     /// votes, or this node has no replica of the shard.
     package func notVoting(_ shard: ShardID) -> NodeStatus.NotVoting? {
-        let anew = Self.newDisk(for: me.node)
-        if wants(shard), barred.contains(shard) {
+        let anew = Replicas.newDisk(for: me.node)
+        if replicas.wants(shard), placement.barred.contains(shard) {
             return NodeStatus.NotVoting("its disk knows entries that the shard has lost", do: anew)
         }
-        guard let group = groups[shard], !group.isLeftOver else { return nil }
+        guard let group = replicas.groups[shard], !group.isLeftOver else { return nil }
         let fence = group.raft.fence
-        if let contradiction = contradiction(in: group) { return contradiction }
-        if peers.count(where: \.hasOtherTopology) * 2 > peers.count {
+        if let contradiction = replicas.contradiction(in: group) { return contradiction }
+        if links.peers.count(where: \.hasOtherTopology) * 2 > links.peers.count {
             return NodeStatus.NotVoting(
                 "most nodes belong to another founding of the cluster", do: anew)
         }
-        if group.raft.awaitsRecovery, leaders[shard] == nil {
+        if group.raft.awaitsRecovery, links.leaders[shard] == nil {
             return NodeStatus.NotVoting(
                 "the shard's recovery is not finished", do: "repeat 'cluster recover' or 'cluster restore'")
         }
@@ -40,26 +36,26 @@ extension Engine {
                 "its disk is new, and the shard needs node \(nodes) to bootstrap",
                 do: "start it; if there was data, and its disks are lost: suanpan cluster recover")
         }
-        if peers.flatMap({ $0.report?[shard]?.voters ?? [] }).contains(where: { $0.node == me.node && $0 > me }) {
+        if links.peers.flatMap({ $0.report?[shard]?.voters ?? [] }).contains(where: { $0.node == me.node && $0 > me }) {
             return NodeStatus.NotVoting("another disk has replaced this one", do: anew)
         }
         if group.part == .learner { return Self.learning }
         if group.lacksState {
             return NodeStatus.NotVoting("its checkpoints are damaged", do: "wait until the leader has sent a snapshot")
         }
-        let damaged = damagedEntries(group)
+        let damaged = replicas.damagedEntries(group)
         if damaged > 0 {
             return NodeStatus.NotVoting(
                 "\(damaged) entries of its log are damaged", do: "wait until other nodes have sent them")
         }
-        if isDiskFull {
+        if replicas.isDiskFull {
             return NodeStatus.NotVoting("its disk is full", do: "free space on node \(me.node)", stores: true)
         }
         if group.stuckSince != nil {
             return NodeStatus.NotVoting(
                 "it cannot read its log back", do: "check the disk of node \(me.node)", stores: true)
         }
-        if isOldImage, fence.contains(.noVote) {
+        if replicas.isOldImage, fence.contains(.noVote) {
             return NodeStatus.NotVoting(
                 "its disk is an old image", do: "wait for a leader; without a quorum: suanpan cluster recover")
         }
@@ -74,78 +70,76 @@ extension Engine {
     }
 
     /// The current state hashes of all groups, to compare replicas. O(state).
-    package func stateHashes() -> [StateHash] { groups.all.filter { !$0.lacksState }.map(\.stateHash) }
+    package func stateHashes() -> [StateHash] { replicas.groups.all.filter { !$0.lacksState }.map(\.stateHash) }
 
-    /// That of a clearing shard's ledger, after the last applied entry.
+    /// The running hash of a clearing shard's ledger, after the last applied entry.
     package func runningHash(of shard: ShardID) -> UInt64? {
-        groups[shard].flatMap { $0.lacksState ? nil : $0.clearing?.ledger.runningHash }
+        replicas.groups[shard].flatMap { $0.lacksState ? nil : $0.clearing?.ledger.runningHash }
     }
 
-    var unsyncedBytes: Int { log.unsyncedBytes }
-
     /// Number of records that this node's leaders have accepted and not applied yet.
-    package var queuedRecords: Int { groups.clearing.reduce(0) { $0 + $1.queuedRecords } }
+    package var queuedRecords: Int { payments.queuedRecords }
 
     /// For each shard, the number of entries that the retained days need and that this node's log lacks. Contains only
     /// shards that lack entries.
     package var missingEntries: [(shard: ShardID, entries: Int)] {
-        groups.clearing.map { ($0.shard, Int(report(of: $0.group).missingEntries)) }.filter { $0.1 > 0 }
+        replicas.groups.clearing.map { ($0.shard, Int(placement.report(of: $0.group).missingEntries)) }.filter {
+            $0.1 > 0
+        }
     }
 
     /// The damaged replicas: how many entries cannot be read, and whether the state is lost.
     package var repairs: [(shard: ShardID, entries: Int, lacksState: Bool)] {
-        groups.all.map { (shard: $0.shard, entries: damagedEntries($0), lacksState: $0.lacksState) }
+        replicas.groups.all.map { (shard: $0.shard, entries: replicas.damagedEntries($0), lacksState: $0.lacksState) }
             .filter { $0.entries > 0 || $0.lacksState }
     }
-
-    func damagedEntries(_ group: Group) -> Int { log.holes(of: group.shard).reduce(0) { $0 + $1.count } }
 
     /// The failover time of a shard that this node has taken over: from the previous leader's last message, until this
     /// node was ready. `nil` = there was no previous leader, or this node does not lead.
     package func failoverTime(of shard: ShardID) -> MonotonicTime.Span? {
-        groups[shard].flatMap { $0.isReady ? $0.failoverTime : nil }
+        replicas.groups[shard].flatMap { $0.isReady ? $0.failoverTime : nil }
     }
 
     /// By how many microseconds this node's wall clock is ahead of the median of its voters' clocks. If the shards that
     /// this node leads give different results, the result that is furthest from 0 counts. `nil` = this node leads no
     /// shard, or does not know the clocks yet.
     package var clockOffsetMicros: Int64? {
-        groups.all.compactMap { $0.raft.clockSkewMicros }.max { $0.magnitude < $1.magnitude }
+        replicas.groups.all.compactMap { $0.raft.clockSkewMicros }.max { $0.magnitude < $1.magnitude }
     }
 
     /// The round-trip time to each connected node, as far as it is known.
     package var roundTrips: [(node: NodeID, span: MonotonicTime.Span)] {
-        peers.filter(\.isConnected).compactMap { peer in peer.roundTrip.span.map { (node: peer.node, span: $0) } }
+        links.peers.filter(\.isConnected).compactMap { peer in peer.roundTrip.span.map { (node: peer.node, span: $0) } }
     }
 
     /// Replies with the description of the cluster. All requests in the same loop iteration get the same bytes, because
     /// it takes long to write them.
     func describeCluster(to reply: ReplyAddress) {
-        guard let connection = connections[reply.connection] else { return }
-        if clusterDescription.iteration != iteration {
+        guard let connection = links.connections[reply.connection] else { return }
+        if clusterDescription.iteration != context.iteration {
             var writer = WireWriter()
             clusterReply().encode(into: &writer)
-            clusterDescription = (iteration, writer.bytes)
+            clusterDescription = (context.iteration, writer.bytes)
         }
         clusterDescription.body.withUnsafeBytes { body in
             connection.output.write { $0.frame(ClusterReply.frameType, request: reply.request) { $0.raw(body) } }
         }
-        markDirty(connection)
+        links.markDirty(connection)
     }
 
     private func clusterReply() -> ClusterReply {
-        var map = map
+        var map = context.map
         // Operators may have changed the calendar since the cluster was created.
-        let newest = groups.all.max { $0.ledger.directoryVersion < $1.ledger.directoryVersion }
+        let newest = replicas.groups.all.max { $0.ledger.directoryVersion < $1.ledger.directoryVersion }
         map.topology.calendar = newest?.ledger.calendar ?? map.topology.calendar
         return ClusterReply(replica: me, map: map, groups: groupStatuses())
     }
 
     /// The state of every group as this node knows it. Used for the `cluster` message and for `/status`.
     package func groupStatuses() -> [GroupStatus] {
-        configuration.topology.placements.map { placement in
-            let known = leaders[placement.shard]
-            guard let group = groups[placement.shard], !group.isLeftOver else {
+        context.configuration.topology.placements.map { placement in
+            let known = links.leaders[placement.shard]
+            guard let group = replicas.groups[placement.shard], !group.isLeftOver else {
                 return GroupStatus(
                     shard: placement.shard, part: .none, leader: known?.node, term: known?.term ?? .zero,
                     commit: .zero, applied: .zero, replicas: [])
@@ -165,5 +159,64 @@ extension Engine {
                 replicas: membership.voters.map { ReplicaStatus(replica: $0, part: .voter, match: match($0)) }
                     + membership.learners.map { ReplicaStatus(replica: $0, part: .learner, match: match($0)) })
         }
+    }
+
+    /// How full each shared limit of the engine is, from 0 to 1. The names are those of docs/reference/files.md.
+    /// O(shards × accounts), so too slow for every loop iteration.
+    package var limitFills: [(name: String, fill: Double)] {
+        [
+            ("shard_queue", replicas.groups.clearing.map(\.queue.fill).max() ?? 0),
+            ("query_ids", payments.queries.ids.fill),
+            ("repeated_payments", payments.duplicateCheck.repeats.fill),
+            ("disk_reads", Double(payments.duplicateCheck.readCount) / Double(Limits.originalReads)),
+            ("audiences", payments.subscriptions.audiences.shares.fill),
+            (
+                "directory_commands",
+                Double(payments.directoryLeader?.waiting.count ?? 0) / Double(Limits.directoryCommands)
+            ),
+        ]
+    }
+
+    /// By how many seconds the wall clock is ahead of the time that this node uses. 0 while the node follows the wall
+    /// clock.
+    package var clockJumpSeconds: Int { Int(context.clock.jumpMicros / 1_000_000) }
+
+    /// Number of subscriptions of this node, each to one shard.
+    package var subscriptionCount: Int { replicas.groups.clearing.reduce(0) { $0 + $1.feeds.count } }
+
+    /// The shared slots that clients have taken.
+    package var clientCount: Int { links.clientLimits.used }
+
+    /// Number of ordinals whose runs this node's replica of a shard lacks or has found damaged. 0 = it has all runs.
+    package func missingRunRecords(of shard: ShardID) -> UInt64 {
+        replicas.groups[shard]?.clearing?.missingRunRecords ?? 0
+    }
+
+    /// How far a shard is with its windows; `nil` for the directory, and without a replica on this node. O(shards).
+    package func windowStatus(of shard: ShardID) -> NodeStatus.Windows? {
+        guard let clearing = replicas.groups[shard]?.clearing else { return nil }
+        let ledger = clearing.ledger
+        return NodeStatus.Windows(
+            ledger.windowState, closed: ledger.closedThrough, waitsFor: ledger.awaitedShards,
+            halted: payments.stoppedCredits(of: clearing))
+    }
+
+    // MARK: Values that an owner documents
+
+    package var map: ClusterMap { context.map }
+    package var metrics: EngineMetrics { context.metrics }
+    package var scrubber: Scrubber { replicas.scrubber }
+    package var freeBytes: UInt64? { replicas.freeBytes }
+    package var forks: [ClusterMap.Fork] { replicas.forks }
+    package var windows: WindowState { payments.windows }
+    package func blockers(of shard: ShardID) -> [Blocker] { payments.blockers(of: shard) }
+    package func isStalled(_ shard: ShardID) -> Bool { payments.isStalled(shard) }
+    package var census: Census { placement.census }
+    package var isDropped: Bool { placement.isDropped }
+
+    /// The memory that the process may still take. The node sets it about once a second.
+    package var freeMemoryBytes: UInt64? {
+        get { placement.freeMemoryBytes }
+        set { placement.freeMemoryBytes = newValue }
     }
 }

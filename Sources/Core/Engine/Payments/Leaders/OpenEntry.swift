@@ -2,17 +2,6 @@ import SuanpanClearingModel
 import SuanpanLedger
 import SuanpanWire
 
-/// A request whose records are in an entry: where to send the reply, and how many of the entry's decisions belong to
-/// it.
-struct PendingRequest {
-    var reply: ReplyAddress
-    var count: Int
-    /// The request's size. It counts towards the limit of the connection's pending bytes.
-    var bytes: Int
-    /// Whose share of the limits the request uses; `nil` for records that a leader has written itself.
-    var account: Account?
-}
-
 /// The entry that a leader is filling. Records are copied into it directly from the received bytes. Sections (credit
 /// batches, confirmations, directory changes, markers) are added to the same entry.
 struct OpenEntry: ~Copyable {

@@ -3,37 +3,37 @@ import SuanpanLedger
 
 /// How a leader handles numbered credit batches. As the source, the leader sends each batch until the destination
 /// confirms the batch. As the destination, the leader accepts each batch once and confirms the batch after applying it.
-extension ClearingShard {
+extension ShardLeader {
     /// The first entry of an epoch begins all streams again. Until then a leader leaves them alone.
     private var exchangesCredits: Bool { isReady && ledger.epoch == group.raft.term.epoch }
 
     /// Sends closed batches that the destination's leader has not received yet, and the confirmations that this shard
     /// owes. If a message cannot be sent now, the leader tries again after the next tick.
-    func sendCredits(now: MonotonicTime, in engine: Engine) {
+    func sendCredits() {
         guard mayOweCredits, exchangesCredits else { return }
         mayOweCredits = false
-        for destination in 1..<outgoing.count { sendBatches(to: ShardID(UInt16(destination)), now: now, in: engine) }
+        for destination in 1..<outgoing.count { sendBatches(to: ShardID(UInt16(destination))) }
         for source in 1..<incoming.count where incoming[source].owesConfirmation {
             let shard = ShardID(UInt16(source))
             guard let confirmation = ledger.confirmation(for: shard) else { continue }
-            if engine.deliver(.confirmation(confirmation), to: shard) { incoming[source].owesConfirmation = false }
+            if exchange.deliver(.confirmation(confirmation), to: shard) { incoming[source].owesConfirmation = false }
         }
     }
 
-    private func sendBatches(to destination: ShardID, now: MonotonicTime, in engine: Engine) {
+    private func sendBatches(to destination: ShardID) {
         let slot = Int(destination.rawValue)
         let last = ledger.lastClosed(to: destination).number
         guard last > ledger.confirmed(by: destination).number else { return }
-        let target = engine.leaders[destination]?.node
+        let target = links.leaders[destination]?.node
         if target != outgoing[slot].target || now - outgoing[slot].lastSent >= Limits.creditResendInterval {
             outgoing[slot].target = target
             outgoing[slot].sent = .zero
         }
         guard last > outgoing[slot].sent, target != nil else { return }
         for batch in ledger.unconfirmedBatches(to: destination) where batch.number > outgoing[slot].sent {
-            guard engine.deliver(.batch(batch), to: destination) else { return }
+            guard exchange.deliver(.batch(batch), to: destination) else { return }
             outgoing[slot].sent = batch.number
-            engine.metrics.creditBatchesSent += 1
+            context.metrics.creditBatchesSent += 1
         }
         outgoing[slot].lastSent = now
     }
@@ -47,7 +47,7 @@ extension ClearingShard {
     ///
     /// This shard may have lost the entry with a batch that it had confirmed. The source no longer has this batch, so
     /// the stream stops although it is not halted. The leader notices the gap.
-    func receive(_ batch: CreditBatch, in engine: Engine) {
+    func receive(_ batch: CreditBatch) {
         guard exchangesCredits else { return }
         isQuiet = false
         let slot = Int(batch.source.rawValue)
@@ -58,7 +58,7 @@ extension ClearingShard {
             // The batch may be in the log without being applied. Then the confirmation must wait until it is applied.
             guard batch.number <= ledger.incomingCursor(from: batch.source).number else { return }
             RareEvent.creditBatchRepeated.happened()
-            if batch.number <= incoming[slot].inherited, let leader = engine.leaders[batch.source],
+            if batch.number <= incoming[slot].inherited, let leader = links.leaders[batch.source],
                 leader.term > batch.sourceTerm
             {
                 RareEvent.creditBatchRepeatedAfterFailovers.happened()
@@ -69,14 +69,14 @@ extension ClearingShard {
             guard incoming[slot].waiting.count < Limits.maximumUnconfirmedBatches else { return }
             incoming[slot].staged = batch.cursor
             incoming[slot].waiting.append(batch)
-        case .notYet: incoming[slot].gap = (gap?.since ?? engine.now, engine.now)
+        case .notYet: incoming[slot].gap = (gap?.since ?? now, now)
         case .otherEpoch, .halted, .wrongDestination: break
         }
     }
 
     /// Receives a confirmation from the destination's leader. The shard forgets the confirmed batches only after the
     /// confirmation has gone through this shard's log.
-    func receive(_ confirmation: CreditConfirmation, in engine: Engine) {
+    func receive(_ confirmation: CreditConfirmation) {
         guard exchangesCredits, confirmation.source == shard else { return }
         let slot = Int(confirmation.destination.rawValue)
         let number = confirmation.cursor.number
@@ -87,11 +87,11 @@ extension ClearingShard {
         isQuiet = false
     }
 
-    func receive(_ update: DirectoryUpdate, in engine: Engine) {
+    func receive(_ update: DirectoryUpdate) {
         guard isReady, waitingUpdate == nil, update.after == ledger.directoryCursor else { return }
         if ledger.secret != .none, update.secret != .none, update.secret != ledger.secret {
             // The directory has lost what it had decided, and began anew. The shard keeps the secret that it has.
-            engine.emit(.secretRefused, of: shard, ["action": "suanpan audit"])
+            context.emit(.secretRefused, of: shard, ["action": "suanpan audit"])
         }
         waitingUpdate = update
         isQuiet = false
@@ -101,24 +101,23 @@ extension ClearingShard {
     ///
     /// - Parameter newest: the newest directory version that this node knows of, and the node that has it.
     func tick(
-        now: MonotonicTime, wall: WallTime, newest: (version: DirectoryVersion, node: NodeID), in engine: Engine
+        newest: (version: DirectoryVersion, node: NodeID)
     ) {
-        // Only a leader has anything to do at the end of a loop iteration.
-        guard isReady else { return isQuiet = true }
+        guard isReady else { return }
         mayOweCredits = true
-        if !isQuiet { isQuiet = isAtRest(engine.windows) }
-        if owesTime(in: engine) { isQuiet = false }
+        if !isQuiet { isQuiet = isAtRest(exchange.windows) }
+        if owesTime() { isQuiet = false }
         // On a full disk, timeouts wait like credits and markers. Many thousands of them may be due.
-        if !engine.isDiskFull { endOverdue(now: now, in: engine) }
-        pullDirectory(newest, now: now, in: engine)
-        learnRules(newest: newest.version, in: engine)
+        if !replicas.isDiskFull { endOverdue() }
+        pullDirectory(newest)
+        learnRules(newest: newest.version)
         // No business day opens or closes before the directory's first page of the epoch. Then it does at once.
-        guard ledger.secret != .none, ledger.newestDirectory.epoch >= engine.map.epoch else { return }
+        guard ledger.secret != .none, ledger.newestDirectory.epoch >= context.map.epoch else { return }
         let isCheckDue = markersCheckedAt.map { now - $0 >= .seconds(1) } ?? true
         guard isCheckDue || !waitingMarkers.isEmpty else { return }
         // While the clock is unverified, the leader drops its markers. Otherwise they would be logged later, when the
         // clock is trusted again.
-        guard group.mayStamp(in: engine) else { return waitingMarkers = [] }
+        guard group.mayStamp(in: context) else { return waitingMarkers = [] }
         guard isCheckDue, waitingMarkers.isEmpty, hasCalendar(newest.version) else { return }
         markersCheckedAt = now
         waitingMarkers = ledger.dueMarkers(at: wall)
@@ -137,14 +136,17 @@ extension ClearingShard {
     }
 
     private func pullDirectory(
-        _ newest: (version: DirectoryVersion, node: NodeID), now: MonotonicTime, in engine: Engine
+        _ newest: (version: DirectoryVersion, node: NodeID)
     ) {
         let cursor = ledger.directoryCursor
         if cursor >= newest.version { return directoryPull = nil }
         if let pull = directoryPull, pull.cursor == cursor, now - pull.sentAt < .milliseconds(500) { return }
         directoryPull = (now, cursor)
-        if newest.node == engine.me.node { return engine.pullDirectory(cursor, for: shard, from: newest.node) }
-        engine.sendFrame(.directoryPull, to: newest.node) {
+        if newest.node == me.node {
+            if let update = replicas.directoryUpdate(after: cursor) { receive(update) }
+            return
+        }
+        links.sendFrame(.directoryPull, to: newest.node) {
             $0.id(shard)
             $0.id(cursor)
         }

@@ -4,7 +4,7 @@ import SuanpanClearingModel
 ///
 /// Every replica knows the deadlines, and accepts no authorisation response after them. The leader logs a record for
 /// each overdue payment, so that its money is free again soon.
-extension ClearingShard {
+extension ShardLeader {
     /// The most payments that are ended at a time. The rest follows as soon as these have ended.
     private static let records = 4_096
     /// How long a new leader waits. While the shard had no leader, banks could not respond. Their responses come first
@@ -14,39 +14,39 @@ extension ClearingShard {
     /// In microseconds: how long after its deadline a slow shard ends a payment.
     private static let longestHold: UInt64 = 3_000_000
 
-    private func nextShift(in engine: Engine) -> Int64 {
-        timeouts.shift(for: sequence.nextTime(at: engine.wall), at: engine.wallReadAt)
+    private func nextShift() -> Int64 {
+        timeouts.shift(for: sequence.nextTime(at: wall), at: context.wallReadAt)
     }
 
     /// The present time, as the deadlines in the applied ledger count it. They lack the shifts that are in flight.
-    func timeOfDeadlines(in engine: Engine) -> WallTime {
+    func timeOfDeadlines() -> WallTime {
         let inFlight = closed.reduce(0) { $0 + $1.entry.timeShift } + proposed.reduce(0) { $0 + $1.entry.timeShift }
-        let time = TimeoutClock.micros(sequence.nextTime(at: engine.wall))
-        return WallTime(UInt64(clamping: time - inFlight - nextShift(in: engine)))
+        let time = TimeoutClock.micros(sequence.nextTime(at: wall))
+        return WallTime(UInt64(clamping: time - inFlight - nextShift()))
     }
 
     /// Whether an entry is due only for its time. A restart or another leader would lose a shift that is not logged.
-    func owesTime(in engine: Engine) -> Bool {
-        engine.isStale(sequence.ledgerTime)
-            || ledger.reservationCount > 0 && nextShift(in: engine).magnitude >= Limits.clockTolerance
+    func owesTime() -> Bool {
+        context.isStale(sequence.ledgerTime)
+            || ledger.reservationCount > 0 && nextShift().magnitude >= Limits.clockTolerance
     }
 
-    func endOverdue(now: MonotonicTime, in engine: Engine) {
+    func endOverdue() {
         guard ledger.reservationCount > 0, !isEndingOverdue, now - overdueCheckedAt >= Limits.expiryInterval,
-            now - (group.leaderSince ?? now) >= Self.grace, group.mayStamp(in: engine)
+            now - (group.leaderSince ?? now) >= Self.grace, group.mayStamp(in: context)
         else { return }
         let room = min(Self.records, sequence.recordRoom - open.records)
         // An expiry puts a silent bank offline. While the shard itself is slow, the bank's late response gets the time
         // to come first. That response ends the payment as timed out too, so no deadline is longer.
-        let isSlow = availability.delayedAt.map { now - $0 < Self.grace } == true
-        let time = max(timeOfDeadlines(in: engine).rawValue, Self.longestHold) - (isSlow ? Self.longestHold : 0)
+        let isSlow = replica.availability.delayedAt.map { now - $0 < Self.grace } == true
+        let time = max(timeOfDeadlines().rawValue, Self.longestHold) - (isSlow ? Self.longestHold : 0)
         let ends = ledger.overdue(at: WallTime(time), atMost: room)
         if ends.count < Self.records { overdueCheckedAt = now }
         guard !ends.isEmpty else { return }
         // Under overload, the open entry is full in most ticks.
         if ends.count > open.builder.recordRoom {
-            addWaitingSections(in: engine)
-            close(in: engine)
+            addWaitingSections()
+            close()
         }
         isEndingOverdue = true
         ends.withUnsafeBytes {

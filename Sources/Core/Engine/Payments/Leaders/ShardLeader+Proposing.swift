@@ -14,47 +14,46 @@ import SuanpanClearingModel
 /// payment from one shard to another takes two entries. The first entry contains the payment, and its flush mark closes
 /// the batch with the credit. The second entry contains the batch, in the log of the destination. The confirmation that
 /// comes back waits for another entry that it can join (`Limits.confirmationInterval`).
-extension ClearingShard {
+extension ShardLeader {
     /// Whether another entry may be proposed now. Also false while the leader transfers its leadership, or while its
     /// clock is unverified. Entries then wait.
-    private func pipelineHasRoom(in engine: Engine) -> Bool {
-        proposedRecords < engine.configuration.pipelineRecords && group.mayPropose(in: engine)
+    private func pipelineHasRoom() -> Bool {
+        proposedRecords < context.configuration.pipelineRecords && group.mayPropose(in: context)
     }
 
     /// Whether nothing is due but the credits of other shards, which may still find payments to join.
-    private func awaitsPayments(_ now: MonotonicTime, in engine: Engine) -> Bool {
+    private func awaitsPayments() -> Bool {
         open.records == 0 && now - lastProposal < Limits.flushInterval && waitingUpdate == nil && waitingMarkers.isEmpty
-            && !isBehind(engine.windows) && (now - lastFlush < Limits.flushInterval || !ledger.hasOpenCredits)
+            && !isBehind(exchange.windows) && (now - lastFlush < Limits.flushInterval || !ledger.hasOpenCredits)
     }
 
     /// Proposes the closed entries, and then the open entry if it is due. Called at the end of every loop iteration.
-    func proposeIfDue(now: MonotonicTime, endsRound: Bool, in engine: Engine) {
-        if endsRound, !awaitsPayments(now, in: engine) { isOpenEntryDue = true }
+    func proposeIfDue(endsRound: Bool) {
+        if endsRound, !awaitsPayments() { isOpenEntryDue = true }
         // The limit for unsynced bytes applies to all shards of the node together.
-        guard isReady, engine.unsyncedBytes < Limits.maximumUnsyncedBytes else { return }
+        guard isReady, replicas.unsyncedBytes < Limits.maximumUnsyncedBytes else { return }
         while !closed.isEmpty {
-            guard isReady, pipelineHasRoom(in: engine) else { return }
-            proposeFirst(now: now, in: engine)
+            guard isReady, pipelineHasRoom() else { return }
+            proposeFirst()
         }
-        guard isReady, isOpenEntryDue, pipelineHasRoom(in: engine) else { return }
+        guard isReady, isOpenEntryDue, pipelineHasRoom() else { return }
         isOpenEntryDue = false
         // On a full disk, the leader still decides the payments that it has accepted. Credits and markers wait until
         // the disk has room or another node leads.
-        if !engine.isDiskFull { addWaitingSections(in: engine) }
+        if !replicas.isDiskFull { addWaitingSections() }
         guard !open.isEmpty else { return }
-        close(in: engine)
-        proposeFirst(now: now, in: engine)
+        close()
+        proposeFirst()
     }
 
     /// Moves waiting sections into the open entry, as long as they fit. A full entry gets them too. Under overload
     /// every entry is full, so the sections would otherwise never reach the log.
-    func addWaitingSections(in engine: Engine) {
-        let now = engine.now
+    func addWaitingSections() {
         // The flush mark takes effect after the entry's payments. So the credits of these payments leave at once. The
         // first entry after a cut-off also notifies the other shards that no more credits of the last window follow.
-        if isBehind(engine.windows)
+        if isBehind(exchange.windows)
             || now - lastFlush >= Limits.flushInterval
-                && (open.records > 0 || ledger.hasClosableCredits || owesTime(in: engine))
+                && (open.records > 0 || ledger.hasClosableCredits || owesTime())
         {
             open.flush = true
             lastFlush = now
@@ -76,10 +75,10 @@ extension ClearingShard {
             outgoing[destination].waitingConfirmation = nil
         }
         // Credits must not count before their window is open here too. Otherwise a participant could spend money in one
-        // window that it gets in the next one. The entry will name the engine's windows, or newer ones.
+        // window that it gets in the next one. The entry will name the windows that this node knows, or newer ones.
         for source in 1..<incoming.count {
             while let batch = incoming[source].waiting.first, batch.directoryVersion <= ledger.directoryVersion,
-                batch.window <= engine.windows.open, open.builder.add(batch)
+                batch.window <= exchange.windows.open, open.builder.add(batch)
             {
                 incoming[source].waiting.removeFirst()
             }
@@ -87,22 +86,22 @@ extension ClearingShard {
     }
 
     /// Stamps and seals the open entry. The leader proposes the entry as soon as the pipeline has room.
-    func close(in engine: Engine) {
-        sequence.windows.raise(to: engine.windows)
+    func close() {
+        sequence.windows.raise(to: exchange.windows)
         let (requests, records) = (open.requests, open.records)
-        let shift = timeouts.stamp(sequence.nextTime(at: engine.wall), at: engine.wallReadAt)
-        let payload = open.seal(&sequence, wall: engine.wall, timeShift: shift)
+        let shift = timeouts.stamp(sequence.nextTime(at: wall), at: context.wallReadAt)
+        let payload = open.seal(&sequence, wall: wall, timeShift: shift)
         let entry = SealedEntry(
-            requests: requests, records: records, windows: sequence.windows, closedAt: engine.now, timeShift: shift)
+            requests: requests, records: records, windows: sequence.windows, closedAt: now, timeShift: shift)
         closed.append((payload, entry))
     }
 
-    private func proposeFirst(now: MonotonicTime, in engine: Engine) {
-        guard case .accepted(let index, let term) = engine.propose(closed[0].payload, in: group) else {
+    private func proposeFirst() {
+        guard case .accepted(let index, let term) = replicas.propose(closed[0].payload, in: group) else {
             // This replica is losing or transferring its leadership. The next entries continue the time and the
             // ordinals of this entry, which is not in the log. So the leader refuses all requests that it has not
             // proposed yet.
-            return refuseUnproposed(in: engine)
+            return refuseUnproposed()
         }
         let entry = closed.removeFirst().entry
         proposed.append((index, term, entry))

@@ -14,7 +14,7 @@ import SuanpanWire
 /// ```
 /// This replica's log may lack the record, because a snapshot contains the results but not the records. The record may
 /// also be damaged. Then another replica reads the record from its log, and compares the checksum of the entry.
-final class DuplicateCheck {
+final class DuplicateCheck: NodePart {
     private static let timeout = MonotonicTime.Span.seconds(1)
     /// A request to a peer names at most this many records. So its reply does not delay other messages.
     private static let recordsPerRequest = 512
@@ -30,13 +30,27 @@ final class DuplicateCheck {
 
     /// The checks that need another read.
     private var waiting = FairQueue<Account?, PendingCheck>()
-    /// The reads that are in flight, here or on a peer. At most `Limits.originalReads`.
+    /// The reads that peers are doing for this node, by their token, and the number of reads in this node's log.
     private var reads: [UInt64: Read] = [:]
-    var readCount: Int { reads.count }
+    private var localReads = 0
+    /// At most `Limits.originalReads`.
+    var readCount: Int { reads.count + localReads }
     /// The repeated payments whose requests have no reply yet.
     private(set) var repeats = Shares(limit: Limits.waitingDuplicates)
-    /// The peers for which this node's log is reading records. The reply returns the peer's token.
-    private(set) var inquiries: [UInt64: (node: NodeID, token: UInt64)] = [:]
+    /// The number of reads that this node's log is doing for peers.
+    private(set) var inquiries = 0
+
+    let context: NodeContext
+    private let links: Links
+    private let replicas: Replicas
+    private let pageReads: PageReads
+
+    init(_ context: NodeContext, _ links: Links, _ replicas: Replicas, _ pageReads: PageReads) {
+        self.context = context
+        self.links = links
+        self.replicas = replicas
+        self.pageReads = pageReads
+    }
 
     // MARK: Checks
 
@@ -46,25 +60,23 @@ final class DuplicateCheck {
 
     /// Reads the original record for each decision that needs a duplicate check. Replies at once if no decision needs
     /// one.
-    func start(_ check: PendingCheck, in engine: Engine) {
+    func start(_ check: PendingCheck) {
         count(check.repeats, of: check)
-        locate(check, RunSearch(check.shard, isBlind: check.isOfStranger), in: engine)
+        locate(check, RunSearch(check.shard, isBlind: check.isOfStranger))
     }
 
-    private func locate(_ check: PendingCheck, _ search: RunSearch, in engine: Engine) {
+    private func locate(_ check: PendingCheck, _ search: RunSearch) {
         var search = search
         if !search.isUnreadable { check.locate(&search) }
         guard !search.isUnreadable else {
             RareEvent.runUnavailable.happened()
-            return finish(check, isUnreadable: true, in: engine)
+            return finish(check, isUnreadable: true)
         }
         guard !search.needsDisk else {
-            return engine.pageReads.read(search, for: check.request, in: engine) {
-                $1.duplicateCheck.locate(check, $0, in: $1)
-            }
+            return pageReads.read(search, for: check.request) { [unowned self] in locate(check, $0) }
         }
-        engine.metrics.duplicateChecks += UInt64(check.open.count)
-        goOn(check, in: engine)
+        context.metrics.duplicateChecks += UInt64(check.open.count)
+        replyOrWait(check)
     }
 
     /// Changes the number of waiting repeated payments.
@@ -73,100 +85,94 @@ final class DuplicateCheck {
     }
 
     /// Replies to the request if all its records are compared. Otherwise it joins its client's queue.
-    private func goOn(_ check: PendingCheck, in engine: Engine) {
+    private func replyOrWait(_ check: PendingCheck) {
         if check.open.isEmpty {
-            finish(check, in: engine)
+            finish(check)
         } else {
             waiting.join(check, of: check.request.account)
         }
-        beginReads(in: engine)
+        beginReads()
     }
 
-    private func beginReads(in engine: Engine) {
-        while reads.count < Limits.originalReads, let check = waiting.next() {
-            guard engine.connections[check.request.reply.connection] != nil else {
+    private func beginReads() {
+        while readCount < Limits.originalReads, let check = waiting.next() {
+            guard links.connections[check.request.reply.connection] != nil else {
                 // Nobody would get the reply.
-                finish(check, in: engine)
+                finish(check)
                 continue
             }
-            let token = engine.token()
-            reads[token] = Read(check: check)
-            engine.log.readRecords(
-                shard: check.shard.shard, ordinals: check.ordinals,
-                token: token, ops: &engine.effects.disk, events: &engine.logEvents.waiting)
+            localReads += 1
+            replicas.readRecords(check.ordinals, of: check.shard.shard) { [unowned self] originals, failure in
+                localReads -= 1
+                if let failure { return unreadable(Read(check: check), "\(failure)") }
+                found(originals, by: Read(check: check))
+            }
         }
     }
 
     /// The log or a peer has read the next originals of a check.
-    func found(_ token: UInt64, _ originals: [StoredRecord], in engine: Engine) {
-        if let inquiry = inquiries.removeValue(forKey: token) { return reply(originals, to: inquiry, in: engine) }
-        guard let read = reads.removeValue(forKey: token) else { return }
+    private func found(_ originals: [StoredRecord], by read: Read) {
         let check = read.check
         let fingerprint = check.shard.ledger.fingerprint
-        let sender = engine.connections[check.request.reply.connection]?.authority
+        let sender = links.connections[check.request.reply.connection]?.authority
         for ((_, record), original) in zip(check.open, originals) {
             let status = ShardLedger.compare(new: record, stored: original.instruction)
             if status == .chooseAnotherSequence, !check.isDecoy {
                 guard fingerprint(original.instruction.id) == fingerprint(record.id) else {
                     // According to the ledger, the record at this position has the same fingerprint as the submitted
                     // id. This record has another fingerprint, so the wrong record was read.
-                    return unreadable(read, "another record is at its position", in: engine)
+                    return unreadable(read, "another record is at its position")
                 }
                 RareEvent.fingerprintCollision.happened()
             }
             check.resolve(status, original, for: sender)
         }
-        goOn(check, in: engine)
-    }
-
-    /// The log or a peer cannot read a record.
-    func notFound(_ token: UInt64, _ why: String, in engine: Engine) {
-        if let inquiry = inquiries.removeValue(forKey: token) { return reply([], to: inquiry, in: engine) }
-        if let read = reads.removeValue(forKey: token) { unreadable(read, why, in: engine) }
+        replyOrWait(check)
     }
 
     /// Requests records that could not be read from another replica. If no replica has them, the whole request is
     /// refused, because without the original there is no exact status.
-    private func unreadable(_ read: Read, _ why: String, in engine: Engine) {
-        if requestFromPeer(for: read, in: engine) { return }
+    private func unreadable(_ read: Read, _ why: String) {
+        if requestFromPeer(for: read) { return }
         let check = read.check
         let ordinal = check.ordinals.first.map { "\($0)" } ?? ""
-        engine.emit(.originalUnreadable, of: check.shard.shard, ["ordinal": ordinal, "reason": why])
-        finish(check, isUnreadable: true, in: engine)
-        beginReads(in: engine)
+        context.emit(.originalUnreadable, of: check.shard.shard, ["ordinal": ordinal, "reason": why])
+        finish(check, isUnreadable: true)
+        beginReads()
     }
 
-    private func finish(_ check: PendingCheck, isUnreadable: Bool = false, in engine: Engine) {
+    private func finish(_ check: PendingCheck, isUnreadable: Bool = false) {
         let (request, shard) = (check.request, check.shard.shard)
         count(-check.repeats, of: check)
-        if check.kind == .submit { engine.release(request) } else { engine.queries.end(request, in: engine) }
+        check.ended()
+        links.release(request)
         if isUnreadable {
-            return engine.refuse(
+            return replicas.refuse(
                 request.reply, shard: shard, .unavailable, inDoubt: check.kind == .submit,
                 message: "the record of an earlier decision cannot be read on this replica")
         }
         switch check.kind {
         case .submit:
-            engine.send(check.decisions[...], .submitReply, of: shard, delay: check.responseDelay, to: request.reply)
-        case .query: engine.send(check.decisions[...], .queryReply, of: shard, to: request.reply)
-        case .fetch: engine.send(FetchReply(check.decisions[0], check.fetched), to: request.reply)
+            links.send(check.decisions[...], .submitReply, of: shard, delay: check.responseDelay, to: request.reply)
+        case .query: links.send(check.decisions[...], .queryReply, of: shard, to: request.reply)
+        case .fetch: links.send(FetchReply(check.decisions[0], check.fetched), to: request.reply)
         }
     }
 
     // MARK: Requests to peers
 
     /// Requests records from the next replica of the group. Returns `false` if no replica is left.
-    private func requestFromPeer(for read: Read, in engine: Engine) -> Bool {
+    private func requestFromPeer(for read: Read) -> Bool {
         var read = read
         let group = read.check.shard.group
         var left = read.peers ?? group.memberNodes
         while let node = left.popLast() {
             guard group.comparison.trusts(node) else { continue }
-            let token = engine.token()
+            let token = context.token()
             read.peers = left
-            read.pending = (node, engine.now)
+            read.pending = (node, now)
             reads[token] = read
-            engine.sendFrame(.recordRequest, to: node) {
+            links.sendFrame(.recordRequest, to: node) {
                 $0.id(group.shard)
                 $0.u64(token)
                 for ordinal in read.check.ordinals.prefix(Self.recordsPerRequest) { $0.id(ordinal) }
@@ -177,46 +183,50 @@ final class DuplicateCheck {
     }
 
     /// Tries the next replica if a replica does not reply in time.
-    func watch(in engine: Engine) {
+    func watch() {
         for token in reads.keys.sorted() {
-            guard let pending = reads[token]?.pending, engine.now - pending.at >= Self.timeout else { continue }
-            notFound(token, "node \(pending.node) does not respond", in: engine)
+            guard let read = reads[token], let pending = read.pending, now - pending.at >= Self.timeout else {
+                continue
+            }
+            reads[token] = nil
+            unreadable(read, "node \(pending.node) does not respond")
         }
     }
 
-    func receiveReply(_ reader: inout WireReader, from node: NodeID, in engine: Engine) throws(WireError) {
+    func receiveReply(_ reader: inout WireReader, from node: NodeID) throws(WireError) {
         let token = try reader.u64()
         var originals: [StoredRecord] = []
         while reader.left > 0 { originals.append(try StoredRecord(decoding: &reader)) }
-        guard reads[token]?.pending?.node == node else { return }
-        guard !originals.isEmpty else { return notFound(token, "no replica has it", in: engine) }
+        guard reads[token]?.pending?.node == node, let read = reads.removeValue(forKey: token) else { return }
+        guard !originals.isEmpty else { return unreadable(read, "no replica has it") }
         RareEvent.recordFetchedFromPeer.happened()
-        engine.metrics.recordsFetched += UInt64(originals.count)
-        found(token, originals, in: engine)
+        context.metrics.recordsFetched += UInt64(originals.count)
+        found(originals, by: read)
     }
 
     // MARK: Requests from peers
 
     /// A peer requests records. This node sends only records that it has applied. Later entries in its log may never
     /// become committed.
-    func receiveRequest(_ reader: inout WireReader, from node: NodeID, in engine: Engine) throws(WireError) {
+    func receiveRequest(_ reader: inout WireReader, from node: NodeID) throws(WireError) {
         let shard: ShardID = try reader.id()
         let inquiry = (node: node, token: try reader.u64())
         var ordinals: [Ordinal] = []
         while reader.left > 0 { ordinals.append(try reader.id()) }
-        guard let clearing = engine.groups[shard]?.clearing, engine.isLogBegun(of: clearing.group),
-            inquiries.count < Limits.connectionWindowRequests
-        else { return reply([], to: inquiry, in: engine) }
-        let token = engine.token()
-        inquiries[token] = inquiry
-        engine.log.readRecords(
-            shard: shard, ordinals: ordinals.prefix { $0 < clearing.ledger.nextOrdinal }, token: token,
-            ops: &engine.effects.disk, events: &engine.logEvents.waiting)
+        guard let clearing = replicas.groups[shard]?.clearing, replicas.isLogBegun(of: clearing.group),
+            inquiries < Limits.connectionWindowRequests
+        else { return reply([], to: inquiry) }
+        inquiries += 1
+        let applied = ordinals.prefix { $0 < clearing.ledger.nextOrdinal }
+        replicas.readRecords(applied, of: shard) { [unowned self] originals, _ in
+            inquiries -= 1
+            reply(originals, to: inquiry)
+        }
     }
 
     /// Sends a peer the records that it has requested. Without records, the peer tries another node.
-    private func reply(_ originals: [StoredRecord], to inquiry: (node: NodeID, token: UInt64), in engine: Engine) {
-        engine.sendFrame(.recordReply, to: inquiry.node) {
+    private func reply(_ originals: [StoredRecord], to inquiry: (node: NodeID, token: UInt64)) {
+        links.sendFrame(.recordReply, to: inquiry.node) {
             $0.u64(inquiry.token)
             for original in originals { original.encode(into: &$0) }
         }

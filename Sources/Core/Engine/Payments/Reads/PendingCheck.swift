@@ -16,6 +16,8 @@ final class PendingCheck {
     var decisions: [Decision]
     /// The shard's `ResponseDelay` in milliseconds, for the reply to a submit.
     var responseDelay: UInt16 = 0
+    /// Called before the reply or the refusal is sent.
+    var ended: () -> Void = {}
     /// What a fetch returns besides its decision.
     private(set) var fetched: Instruction?
     /// Whether a fetch comes from somebody whom the id does not name, and whether it reads the record of another id.

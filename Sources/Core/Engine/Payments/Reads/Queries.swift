@@ -4,13 +4,13 @@ import SuanpanWire
 /// Serves linearizable queries for payments and positions. A reply always includes everything that was committed before
 /// the query arrived. So each read waits for two things: a quorum must confirm that this replica still leads, and the
 /// replica must apply all entries up to the commit index of that moment. Reads write nothing to the log.
-final class Queries {
+final class Queries: NodePart {
     enum Want {
         case query([TransactionID])
         case fetch(TransactionID)
         case position(ParticipantID)
-        /// Whether a subscriber's cursor is ahead of everything that the shard has decided. Then it subscribes again.
-        case cursor(Subscribe)
+        /// Only the certainty that this replica has applied everything that the shard has decided.
+        case barrier(then: (Connection) -> Void)
 
         var count: Int { if case .query(let ids) = self { ids.count } else { 1 } }
     }
@@ -28,32 +28,43 @@ final class Queries {
     /// The waiting reads of each shard, by their token.
     private var waiting: [[UInt64: Read]]
 
-    init(shards: Int) { waiting = Array(repeating: [:], count: shards) }
+    let context: NodeContext
+    private let links: Links
+    private let replicas: Replicas
+    private let duplicateCheck: DuplicateCheck
+
+    init(_ context: NodeContext, _ links: Links, _ replicas: Replicas, _ duplicateCheck: DuplicateCheck) {
+        self.context = context
+        self.links = links
+        self.replicas = replicas
+        self.duplicateCheck = duplicateCheck
+        waiting = Array(repeating: [:], count: replicas.groups.shardCount)
+    }
 
     // MARK: Requests
 
-    func query(_ query: Query, bytes: Int, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine) {
-        guard engine.groups.isClearing(query.shard) else {
-            return engine.refuse(reply, shard: query.shard, .wrongShard)
+    func query(_ query: Query, bytes: Int, _ reply: ReplyAddress, _ connection: Connection) {
+        guard replicas.groups.isClearing(query.shard) else {
+            return replicas.refuse(reply, shard: query.shard, .wrongShard)
         }
         for (slot, id) in query.ids.enumerated() {
             // Another shard would say that it does not know the payment, and the payer could pay again.
-            let home = engine.configuration.topology.slots.route(id)
+            let home = context.configuration.topology.slots.route(id)
             guard home == query.shard else {
-                return engine.refuse(
+                return replicas.refuse(
                     reply, shard: query.shard, .wrongShard, record: slot, message: "the id belongs to shard \(home)")
             }
         }
-        read(.query(query.ids), of: query.shard, bytes: bytes, reply, connection, in: engine)
+        read(.query(query.ids), of: query.shard, bytes: bytes, reply, connection)
     }
 
     /// Accepts a read. The read counts towards its connection's limits until it is served, because each id of a query
     /// may require a read from the disk.
     func read(
-        _ want: Want, of shard: ShardID, bytes: Int, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine
+        _ want: Want, of shard: ShardID, bytes: Int, _ reply: ReplyAddress, _ connection: Connection
     ) {
-        guard let group = engine.groups[shard], group.clearing != nil, group.isReady else {
-            return engine.refuse(reply, shard: shard, .notLeader)
+        guard let group = replicas.groups[shard], group.clearing != nil, group.isReady else {
+            return replicas.refuse(reply, shard: shard, .notLeader)
         }
         let account = connection.account
         let request = PendingRequest(reply: reply, count: want.count, bytes: bytes, account: account)
@@ -61,48 +72,48 @@ final class Queries {
         guard hasOwnRoom || ids.hasRoom(for: request.count, of: account),
             connection.pendingRequests < Limits.connectionWindowRequests,
             connection.pendingBytes + request.bytes <= Limits.connectionWindowBytes
-        else { return engine.refuse(reply, shard: shard, .overloaded) }
+        else { return replicas.refuse(reply, shard: shard, .overloaded) }
         ids.add(request.count, to: account)
         connection.pendingRequests += 1
         connection.pendingBytes += request.bytes
-        let token = engine.token()
+        let token = context.token()
         waiting[Int(shard.rawValue)][token] = Read(want: want, request: request)
-        engine.raft(of: group) { $0.read(token: token, now: engine.now, &$1) }
+        replicas.raft(of: group) { $0.read(token: token, now: now, &$1) }
     }
 
     // MARK: Replies
 
     /// A quorum has confirmed that this replica still leads. `index` is the commit index that this read must wait for.
     /// Only this read is served here: one round confirms thousands of reads, and each of them gets its own call.
-    func confirmed(_ token: UInt64, at index: LogIndex, _ group: Group, in engine: Engine) {
+    func confirmed(_ token: UInt64, at index: LogIndex, _ group: Group) {
         waiting[Int(group.shard.rawValue)][token]?.index = index
-        if let shard = group.clearing { serve(token, shard, in: engine) }
+        if let shard = group.clearing { serve(token, shard) }
     }
 
     /// Serves the reads whose index is applied now.
-    func serve(_ group: Group, in engine: Engine) {
+    func serve(_ group: Group) {
         let slot = Int(group.shard.rawValue)
         guard !waiting[slot].isEmpty, let shard = group.clearing else { return }
-        for token in waiting[slot].keys.sorted() { serve(token, shard, in: engine) }
+        for token in waiting[slot].keys.sorted() { serve(token, shard) }
     }
 
-    private func serve(_ token: UInt64, _ shard: ClearingShard, in engine: Engine) {
+    private func serve(_ token: UInt64, _ shard: ClearingShard) {
         let slot = Int(shard.shard.rawValue)
         guard let read = waiting[slot][token], let index = read.index, index <= shard.group.applied else { return }
         waiting[slot][token] = nil
         switch read.want {
-        case .query(let ids): engine.duplicateCheck.start(check(ids, for: .query, shard, read.request), in: engine)
+        case .query(let ids): duplicateCheck.start(check(ids, for: .query, shard, read.request))
         case .fetch(let id):
             let check = check([id], for: .fetch, shard, read.request)
-            check.isOfStranger = engine.connections[read.request.reply.connection]?.authority.maySee(id) == false
-            engine.duplicateCheck.start(check, in: engine)
+            check.isOfStranger = links.connections[read.request.reply.connection]?.authority.maySee(id) == false
+            duplicateCheck.start(check)
         case .position(let participant):
-            end(read.request, in: engine)
-            engine.send(shard.ledger.position(of: participant), to: read.request.reply)
-        case .cursor(let subscription):
-            end(read.request, in: engine)
-            guard let connection = engine.connections[read.request.reply.connection] else { return }
-            engine.subscriptions.subscribe(subscription, read.request.reply, connection, in: engine, isConfirmed: true)
+            end(read.request)
+            links.send(shard.ledger.position(of: participant), to: read.request.reply)
+        case .barrier(let then):
+            end(read.request)
+            guard let connection = links.connections[read.request.reply.connection] else { return }
+            then(connection)
         }
     }
 
@@ -115,25 +126,30 @@ final class Queries {
         let check = PendingCheck(
             request, shard: shard, kind: kind, decisions: Array(repeating: unknown, count: ids.count))
         check.unlocated = ids.enumerated().map { ($0, .queryOrVoid($1)) }
+        check.ended = { [unowned self] in releaseIDs(of: request) }
         return check
     }
 
     /// The read no longer counts towards the limits of its connection and of this node.
-    func end(_ request: PendingRequest, in engine: Engine) {
+    private func end(_ request: PendingRequest) {
+        releaseIDs(of: request)
+        links.release(request)
+    }
+
+    private func releaseIDs(of request: PendingRequest) {
         if let account = request.account { ids.add(-request.count, to: account) }
-        engine.release(request)
     }
 
     // MARK: Failures
 
     /// This replica no longer leads. The client must retry at the next leader.
-    func fail(_ token: UInt64, _ group: Group, in engine: Engine) {
+    func fail(_ token: UInt64, _ group: Group) {
         guard let read = waiting[Int(group.shard.rawValue)].removeValue(forKey: token) else { return }
-        end(read.request, in: engine)
-        engine.refuse(read.request.reply, shard: group.shard, .notLeader)
+        end(read.request)
+        replicas.refuse(read.request.reply, shard: group.shard, .notLeader)
     }
 
-    func failAll(_ group: Group, in engine: Engine) {
-        for token in waiting[Int(group.shard.rawValue)].keys.sorted() { fail(token, group, in: engine) }
+    func failAll(_ group: Group) {
+        for token in waiting[Int(group.shard.rawValue)].keys.sorted() { fail(token, group) }
     }
 }

@@ -53,14 +53,14 @@ struct RunSearch {
 
 /// Reads the pages that searches need. The accounts take turns, key by key. So a client that sends only old ids delays
 /// the others by a few reads.
-final class PageReads {
+final class PageReads: NodePart {
     private final class Job {
         var search: RunSearch
         let request: PendingRequest
-        let resume: (RunSearch, Engine) -> Void
+        let resume: (RunSearch) -> Void
         var reading = 0
 
-        init(_ search: RunSearch, _ request: PendingRequest, resume: @escaping (RunSearch, Engine) -> Void) {
+        init(_ search: RunSearch, _ request: PendingRequest, resume: @escaping (RunSearch) -> Void) {
             self.search = search
             self.request = request
             self.resume = resume
@@ -76,32 +76,40 @@ final class PageReads {
     private var isStarting = false
     private var probesLeft = RunSearch.probes
 
-    func tick(in engine: Engine) {
+    let context: NodeContext
+    private let links: Links
+
+    init(_ context: NodeContext, _ links: Links) {
+        self.context = context
+        self.links = links
+    }
+
+    func tick() {
         probesLeft = RunSearch.probes
-        if !waiting.isEmpty { startReads(in: engine) }
+        if !waiting.isEmpty { startReads() }
     }
 
     /// Reads what the search needs, and then calls `resume`, perhaps at once.
     func read(
-        _ search: RunSearch, for request: PendingRequest, in engine: Engine,
-        resume: @escaping (RunSearch, Engine) -> Void
+        _ search: RunSearch, for request: PendingRequest,
+        resume: @escaping (RunSearch) -> Void
     ) {
         let job = Job(search, request, resume: resume)
         job.search.searchedBelow = search.shard.ledger.border
         waiting.join(job, of: request.account)
-        startReads(in: engine)
+        startReads()
     }
 
-    private func startReads(in engine: Engine) {
+    private func startReads() {
         guard !isStarting else { return }
         isStarting = true
         defer { isStarting = false }
         while count < Limits.pageReads, probesLeft > 0, let job = waiting.next() {
             // Nobody would get the reply.
-            if engine.connections[job.request.reply.connection] == nil { job.search.isUnreadable = true }
+            if links.connections[job.request.reply.connection] == nil { job.search.isUnreadable = true }
             guard let (kind, key, ordinals) = job.search.wanted.popLast(), !job.search.isUnreadable else {
                 job.search.wanted = []
-                if job.reading == 0 { job.resume(job.search, engine) }
+                if job.reading == 0 { job.resume(job.search) }
                 continue
             }
             if job.search.needsDisk { waiting.join(job, of: job.request.account) }
@@ -109,7 +117,7 @@ final class PageReads {
             probesLeft -= job.search.shard.runs(kind).filters(from: ordinals.lowerBound)
             var pages = 0
             pages = job.search.shard.runs(kind).find(key, in: ordinals, isBlind: job.search.isBlind) {
-                [unowned self, unowned engine] finding in
+                [unowned self] finding in
                 switch finding {
                 case .item(let item?): job.search.found[RunSearch.Key(kind: kind, key: key)] = item
                 case .item(nil): break
@@ -117,11 +125,11 @@ final class PageReads {
                 }
                 count -= pages
                 job.reading -= 1
-                if job.reading == 0, !job.search.needsDisk { job.resume(job.search, engine) }
-                startReads(in: engine)
+                if job.reading == 0, !job.search.needsDisk { job.resume(job.search) }
+                startReads()
             }
             count += pages
-            engine.metrics.pageReads += UInt64(pages)
+            context.metrics.pageReads += UInt64(pages)
         }
     }
 }

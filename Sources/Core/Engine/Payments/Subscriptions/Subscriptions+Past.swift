@@ -85,41 +85,40 @@ extension Subscriptions {
         }
     }
 
-    func readPast(in engine: Engine) {
-        guard past == nil else { return continueScan(in: engine) }
-        guard !isReading, let feed = nextFeed(in: engine) else { return }
+    func readPast() {
+        guard past == nil else { return continueScan() }
+        guard reading == nil, let feed = nextFeed() else { return }
         let shard = feed.shard
         // After a snapshot, the log has its new start in a moment.
-        guard engine.isLogBegun(of: shard.group) else { return fallBehind(feed) }
-        isReading = true
+        guard replicas.isLogBegun(of: shard.group) else { return fallBehind(feed) }
+        reading = shard
         shard.feeds.beginRead()
-        let token = engine.token()
         let read = PastRead(
             wanted: feed.next, applied: shard.group.applied, end: shard.ledger.nextOrdinal,
-            wasComplete: isComplete(shard, in: engine))
-        engine.logReads[token] = .past(shard, read)
+            wasComplete: isComplete(shard))
         // The next feed in the queue waits until all of this is scanned. So a slow scan gets work for two ticks only.
-        let isSlow = mayWait(from: feed.next, of: shard, in: engine)
+        let isSlow = mayWait(from: feed.next, of: shard)
         let usual = isSlow ? 2 * Limits.feedBusyRecords * Instruction.size : Limits.feedReadBytes
         let maxBytes = usual + max(extraRecords, lastExtraRecords) * Instruction.size
-        engine.log.read(
-            shard: shard.shard, from: feed.next, maxBytes: maxBytes, token: token,
-            ops: &engine.effects.disk, events: &engine.logEvents.waiting)
+        replicas.readLog(shard.shard, from: feed.next, maxBytes: maxBytes) { [unowned self] entries, failure in
+            // Without a failure that the disk or damage has caused, the log does not have what is not in `entries`.
+            beginScan(entries, isAll: failure ?? .notFound == .notFound, of: shard, read)
+        }
     }
 
     /// The first feed in the queue that can be served now. It leaves the queue.
-    private func nextFeed(in engine: Engine) -> Feed? {
+    private func nextFeed() -> Feed? {
         /// Feeds that have ended or are live again leave the queue without being served.
         func isLate(_ feed: Feed) -> Bool {
             feed.isQueued = false
             return feed.state == .behind
         }
         while let feed = late.next(where: isLate) {
-            guard let connection = engine.connections[feed.reply.connection] else { continue }
+            guard let connection = links.connections[feed.reply.connection] else { continue }
             if feed.next == feed.shard.ledger.nextOrdinal {
                 // Only entries without payments are left.
                 feed.state = .live
-            } else if hasRoom(connection, in: engine) {
+            } else if hasRoom(connection) {
                 return feed
             } else {
                 stall(feed, connection)
@@ -132,17 +131,17 @@ extension Subscriptions {
     ///
     /// - Parameter isAll: whether the log has nothing between the wanted payment and the first entry. Otherwise it
     ///   could not read.
-    func read(
-        _ entries: [RaftEntry], isAll: Bool, of shard: ClearingShard, _ read: PastRead, in engine: Engine
+    private func beginScan(
+        _ entries: [RaftEntry], isAll: Bool, of shard: ClearingShard, _ read: PastRead
     ) {
-        isReading = false
+        reading = nil
         let entries = entries.prefix { $0.index <= read.applied }
         guard let begin = entries.firstOrdinal, begin <= read.wanted, let last = entries.last else {
             _ = shard.feeds.endRead()
             let begin = entries.firstOrdinal ?? read.end
             // The log may have got the missing payments during the read, and then this read has not found them.
-            let isTooOld = isAll && read.wasComplete && isComplete(shard, in: engine)
-            return cannotRead(read.wanted..<max(begin, read.wanted.next), isTooOld: isTooOld, of: shard, in: engine)
+            let isTooOld = isAll && read.wasComplete && isComplete(shard)
+            return cannotRead(read.wanted..<max(begin, read.wanted.next), isTooOld: isTooOld, of: shard)
         }
         // With a gap between these entries and those that were applied meanwhile, the feeds will have to read again.
         if last.index < read.applied { _ = shard.feeds.endRead() }
@@ -151,27 +150,27 @@ extension Subscriptions {
         // Most feeds stop in the middle of an entry. Nobody needs the records before the first of them.
         let next = feeds.map(\.next).min() ?? read.wanted
         past = PastEntries(entries, from: next, of: shard, for: feeds)
-        continueScan(in: engine)
+        continueScan()
     }
 
     /// Scans the next old records, and notifies the reading feeds. After the last record, feeds that know everything
     /// become live. The others join the queue again.
-    private func continueScan(in engine: Engine) {
+    private func continueScan() {
         guard past?.isReadingOutcomes == false, var past = past.take() else { return }
         let shard = past.shard
-        let isSlow = mayWait(from: past.next, of: shard, in: engine)
-        var (room, isUpToDate) = (isSlow ? Limits.feedBusyRecords : engine.configuration.feedRecords, false)
+        let isSlow = mayWait(from: past.next, of: shard)
+        var (room, isUpToDate) = (isSlow ? Limits.feedBusyRecords : context.configuration.feedRecords, false)
         (room, lastExtraRecords, extraRecords) = (room + extraRecords, extraRecords, 0)
         while room > 0 {
             if past.outcomes.isEmpty, case let rest = past.rest, !rest.isEmpty {
                 guard let outcomes = outcomesInMemory(rest, of: shard) else {
                     extraRecords = min(room, lastExtraRecords)
-                    return readOutcomes(for: past, in: engine)
+                    return readOutcomes(for: past)
                 }
                 past.outcomes = outcomes[...]
             }
             if let (entry, header, slot, outcomes) = past.take(room) {
-                scan(entry, header, from: slot, outcomes, of: shard, in: engine)
+                scan(entry, header, from: slot, outcomes, of: shard)
                 room -= outcomes.count
             } else if let newest = shard.feeds.takeNewest(), !newest.isEmpty {
                 past.append(newest)
@@ -188,7 +187,7 @@ extension Subscriptions {
         }
         for feed in feeds {
             if isUpToDate { feed.state = .live } else { fallBehind(feed) }
-            if feed.hasNotifications { send(feed, next: past.next, in: engine) } else { feed.skip(to: past.next) }
+            if feed.hasNotifications { send(feed, next: past.next) } else { feed.skip(to: past.next) }
         }
     }
 
@@ -199,35 +198,35 @@ extension Subscriptions {
         return Array(repeating: 0, count: Int(expired.upperBound.rawValue - expired.lowerBound.rawValue))
     }
 
-    /// Goes on with the scan when the outcomes are read from a run.
-    private func readOutcomes(for waiting: PastEntries, in engine: Engine) {
+    /// Continues the scan when the outcomes are read from a run.
+    private func readOutcomes(for waiting: PastEntries) {
         past = waiting
         past?.isReadingOutcomes = true
         let (shard, rest) = (waiting.shard, waiting.rest)
-        shard.idRuns.readOutcomes(rest) { [unowned self, unowned engine] outcomes in
+        shard.idRuns.readOutcomes(rest) { [unowned self] outcomes in
             guard let outcomes = outcomes ?? outcomesInMemory(rest, of: shard) else {
                 _ = shard.feeds.endRead()
                 for feed in past.take()?.feeds ?? [] where feed.state == .reading {
-                    leave(feed, "this replica lacks the outcomes of old payments: try another one", in: engine)
+                    leave(feed, "this replica lacks the outcomes of old payments: try another one")
                 }
                 return
             }
             past?.outcomes = outcomes[...]
             past?.isReadingOutcomes = false
-            continueScan(in: engine)
+            continueScan()
         }
     }
 
     /// Whether new payments come before a feed that stands here: the node is busy, and the feed misses much. Feeds that
     /// miss little do not wait. After a failure, banks must soon get authorisation requests again.
-    private func mayWait(from next: Ordinal, of shard: ClearingShard, in engine: Engine) -> Bool {
-        engine.backfill.isBusy && shard.ledger.nextOrdinal.rawValue - next.rawValue > Limits.feedShortGap
+    private func mayWait(from next: Ordinal, of shard: ClearingShard) -> Bool {
+        replicas.isBusy && shard.ledger.nextOrdinal.rawValue - next.rawValue > Limits.feedShortGap
     }
 
     /// Notifies the reading feeds of some payments in an entry, one for each outcome code.
     private func scan(
         _ entry: RaftEntry, _ header: EntryHeader, from first: Int, _ outcomes: ArraySlice<UInt8>,
-        of shard: ClearingShard, in engine: Engine
+        of shard: ClearingShard
     ) {
         let (feeds, audiences, ledger, bytes) = (shard.feeds, audiences, shard.ledger, entry.payload.bytes)
         for (slot, code) in zip(first..., outcomes) {
@@ -246,7 +245,7 @@ extension Subscriptions {
             let decision = Decision(
                 outcome: outcome, status: .decided, slot: UInt16(slot), window: header.windows.open,
                 index: entry.index, shard: shard.shard, ledgerTime: header.ledgerTime)
-            notify(FeedLine(decision, payment), ordinal, feeds, in: engine)
+            notify(FeedLine(decision, payment), ordinal, feeds)
         }
     }
 
@@ -263,20 +262,20 @@ extension Subscriptions {
 
     /// Whether the log has everything that the retained days need. Then payments that it lacks belong to days that are
     /// no longer retained.
-    private func isComplete(_ shard: ClearingShard, in engine: Engine) -> Bool {
-        engine.isLogBegun(of: shard.group) && engine.log.holes(of: shard.shard).isEmpty
-            && engine.missingEntries(of: shard).isEmpty
+    private func isComplete(_ shard: ClearingShard) -> Bool {
+        replicas.isLogBegun(of: shard.group) && replicas.log.holes(of: shard.shard).isEmpty
+            && replicas.missingEntries(of: shard).isEmpty
     }
 
     /// The log does not have these payments. Either they are too old, or only this replica lacks them.
-    private func cannotRead(_ gap: Range<Ordinal>, isTooOld: Bool, of shard: ClearingShard, in engine: Engine) {
+    private func cannotRead(_ gap: Range<Ordinal>, isTooOld: Bool, of shard: ClearingShard) {
         for feed in shard.feeds.all where feed.state == .behind && gap.contains(feed.next) {
             if isTooOld {
                 miss(feed)
                 fallBehind(feed)
-                send(feed, next: gap.upperBound, in: engine)
+                send(feed, next: gap.upperBound)
             } else {
-                leave(feed, "this replica lacks old payments: try another one", in: engine)
+                leave(feed, "this replica lacks old payments: try another one")
             }
         }
     }

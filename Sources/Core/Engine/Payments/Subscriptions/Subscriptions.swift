@@ -12,7 +12,7 @@ import SuanpanWire
 ///                         │                                             │
 ///                         └──▶ lines ──▶ one frame for each feed ◀──────┘
 /// ```
-final class Subscriptions {
+final class Subscriptions: NodePart {
     /// How often each feed sends a heartbeat with its cursor.
     private static let beat = MonotonicTime.Span.seconds(1)
     /// A replica that has heard no leader or no quorum for this long leaves its subscribers to others. It is longer
@@ -29,8 +29,8 @@ final class Subscriptions {
 
     /// The feeds that have a backlog. The holders of their certificates are served round-robin.
     var late = FairQueue<Account, Feed>()
-    /// Whether the log reads a backlog now.
-    var isReading = false
+    /// The replica whose backlog the log is reading now.
+    var reading: ClearingShard?
     /// The entries that the log has read, until all their records are scanned.
     var past: PastEntries?
     /// Old records that the next step may scan beyond the usual ones, and those of the last step: twice as many as the
@@ -38,32 +38,43 @@ final class Subscriptions {
     var (extraRecords, lastExtraRecords) = (0, 0)
     private var appliedRecords: UInt64 = 0
 
-    init(secret: ClusterSecret) { audiences = Audiences(secret) }
+    let context: NodeContext
+    let links: Links
+    let replicas: Replicas
+    let queries: Queries
+
+    init(_ context: NodeContext, _ links: Links, _ replicas: Replicas, _ queries: Queries) {
+        self.context = context
+        self.links = links
+        self.replicas = replicas
+        self.queries = queries
+        audiences = Audiences(context.configuration.secret)
+    }
 
     /// Whether the next tick has work for subscribers that are behind.
-    var hasBacklog: Bool { !late.isEmpty || isReading || past != nil || !slow.isEmpty }
+    var hasBacklog: Bool { !late.isEmpty || reading != nil || past != nil || !slow.isEmpty }
 
     // MARK: Requests
 
     /// - Parameter isConfirmed: whether a quorum has just confirmed this leader, because the cursor is ahead of it.
     func subscribe(
-        _ subscription: Subscribe, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine,
+        _ subscription: Subscribe, _ reply: ReplyAddress, _ connection: Connection,
         isConfirmed: Bool = false
     ) {
         func refuse(_ code: RefusalCode, _ message: String = "") {
-            engine.refuse(reply, shard: subscription.shard, code, message: message)
+            replicas.refuse(reply, shard: subscription.shard, code, message: message)
         }
-        guard subscription.cluster == engine.configuration.topology.cluster else {
+        guard subscription.cluster == context.configuration.topology.cluster else {
             return refuse(.wrongCluster, "the cursor is of cluster \(subscription.cluster)")
         }
-        guard engine.groups.isClearing(subscription.shard) else { return refuse(.wrongShard) }
+        guard replicas.groups.isClearing(subscription.shard) else { return refuse(.wrongShard) }
         guard let members = connection.authority.audience(for: subscription.participant) else {
             return refuse(
                 .unauthorised,
                 "\(connection.authority.summary) may not subscribe to participant \(subscription.participant)")
         }
-        guard engine.phase == .running else { return refuse(.shuttingDown) }
-        guard let shard = engine.groups[subscription.shard]?.clearing, hearsCommits(shard, in: engine) else {
+        guard phase == .running else { return refuse(.shuttingDown) }
+        guard let shard = replicas.groups[subscription.shard]?.clearing, hearsCommits(shard) else {
             return refuse(
                 .unavailable, "this node cannot serve feeds of shard \(subscription.shard) now: try another replica")
         }
@@ -71,13 +82,15 @@ final class Subscriptions {
             return refuse(.unavailable, "the cursor is of epoch \(subscription.epoch), which this node does not have")
         }
         let end = shard.ledger.nextOrdinal
-        let loss = loss(before: subscription, in: shard.ledger, engine.map)
+        let loss = loss(before: subscription, in: shard.ledger, context.map)
         let next = loss?.nextOrdinal ?? subscription.next
         if next > end, next != Subscribe.now {
             // Another replica may have applied more. Only the leader knows the end for certain.
             guard isConfirmed else {
-                return engine.queries.read(
-                    .cursor(subscription), of: shard.shard, bytes: 0, reply, connection, in: engine)
+                let barrier = Queries.Want.barrier { [unowned self] in
+                    subscribe(subscription, reply, $0, isConfirmed: true)
+                }
+                return queries.read(barrier, of: shard.shard, bytes: 0, reply, connection)
             }
             return refuse(
                 .cursorAhead, "the next payment of shard \(subscription.shard) is \(end), not \(subscription.next)")
@@ -98,8 +111,8 @@ final class Subscriptions {
         shard.feeds.add(feed)
         if feed.next == end { feed.state = .live } else { fallBehind(feed) }
         // The subscriber learns at once that it was accepted, and where the feed begins.
-        send(feed, next: feed.next, in: engine)
-        beats.append((feed, engine.now + Self.beat))
+        send(feed, next: feed.next)
+        beats.append((feed, now + Self.beat))
     }
 
     /// The point to which a cursor goes back; `nil` = the shard has everything before the cursor.
@@ -122,39 +135,39 @@ final class Subscriptions {
     }
 
     /// Leaves a subscriber to another replica.
-    func leave(_ feed: Feed, _ why: String, in engine: Engine) {
+    func leave(_ feed: Feed, _ why: String) {
         feed.shard.feeds.remove(feed)
-        engine.connections[feed.reply.connection]?.feeds.removeAll { $0 === feed }
-        engine.refuse(feed.reply, shard: feed.shard.shard, .unavailable, message: why)
+        links.connections[feed.reply.connection]?.feeds.removeAll { $0 === feed }
+        replicas.refuse(feed.reply, shard: feed.shard.shard, .unavailable, message: why)
     }
 
     // MARK: Replicas that are cut off
 
     /// Whether this replica learns soon what is committed, so that it can notify subscribers.
-    private func hearsCommits(_ shard: ClearingShard, in engine: Engine) -> Bool {
+    private func hearsCommits(_ shard: ClearingShard) -> Bool {
         let group = shard.group
         guard !group.lacksState, group.raft.halted == nil, group.stuckSince == nil else { return false }
         // So all frames of a feed have one epoch.
-        guard shard.ledger.epoch == engine.map.epoch else { return false }
+        guard shard.ledger.epoch == context.map.epoch else { return false }
         // A learner may be days behind.
-        guard group.isLeader || group.raft.membership.isVoter(engine.me) else { return false }
-        func isRecent(_ time: MonotonicTime?) -> Bool { time.map { engine.now - $0 < Self.timeout } ?? false }
+        guard group.isLeader || group.raft.membership.isVoter(me) else { return false }
+        func isRecent(_ time: MonotonicTime?) -> Bool { time.map { now - $0 < Self.timeout } ?? false }
         // A leader that is partitioned goes on for a while, and so do the followers on its side. The links show it
         // sooner.
         let quorum = Quorum.outcome(of: group.raft.membership) {
-            $0.node == engine.me.node || isRecent(engine.peer($0.node)?.heardAt)
+            $0.node == me.node || isRecent(links.peer($0.node)?.heardAt)
         }
         let keepsUp =
-            isRecent(group.raft.leaderHeardAt) && group.catchUp.isPrompt(applied: group.applied, now: engine.now)
+            isRecent(group.raft.leaderHeardAt) && group.catchUp.isPrompt(applied: group.applied, now: now)
         return quorum == .won && (group.isLeader || keepsUp)
     }
 
     /// Runs at every heartbeat.
-    func watch(in engine: Engine) {
-        guard engine.linkWatch.maySuspect(engine.now) else { return }
-        for shard in engine.groups.clearing where !shard.feeds.isEmpty && !hearsCommits(shard, in: engine) {
+    func watch() {
+        guard links.linkWatch.maySuspect(now) else { return }
+        for shard in replicas.groups.clearing where !shard.feeds.isEmpty && !hearsCommits(shard) {
             for feed in shard.feeds.all {
-                leave(feed, "this replica does not keep up with a leader: try another one", in: engine)
+                leave(feed, "this replica does not keep up with a leader: try another one")
             }
         }
     }
@@ -162,7 +175,7 @@ final class Subscriptions {
     // MARK: Decisions
 
     /// An entry was applied. Called only for shards with subscribers.
-    func decided(_ entry: RaftEntry, by shard: ClearingShard, in engine: Engine) {
+    func decided(_ entry: RaftEntry, by shard: ClearingShard) {
         shard.feeds.keep(entry)
         let audiences = audiences
         let first = shard.ledger.nextOrdinal.rawValue - UInt64(shard.decisions.count)
@@ -172,64 +185,64 @@ final class Subscriptions {
             let ordinal = Ordinal(first + UInt64(slot))
             let line = FeedLine(decision, payment)
             shard.feeds.find(payment, ordinal, .live, audiences, concerned: line.recipients)
-            if !shard.feeds.found.isEmpty { notify(line, ordinal, shard.feeds, in: engine) }
+            if !shard.feeds.found.isEmpty { notify(line, ordinal, shard.feeds) }
         }
     }
 
     /// Adds a line to the feeds that were found for its payment, as far as the outcome concerns them.
-    func notify(_ line: FeedLine, _ ordinal: Ordinal, _ feeds: ShardFeeds, in engine: Engine) {
+    func notify(_ line: FeedLine, _ ordinal: Ordinal, _ feeds: ShardFeeds) {
         let concerned = line.recipients
         for (feed, events) in feeds.found where !events.isDisjoint(with: concerned) {
             if feed.state == .live, !feed.hasNotifications { changed.waiting.append(feed) }
             feed.add(line)
-            if feed.isFull { send(feed, next: ordinal.next, in: engine) }
+            if feed.isFull { send(feed, next: ordinal.next) }
         }
     }
 
     // MARK: Output
 
     /// Sends what the live feeds have collected. Runs at the end of every loop iteration.
-    func sendNotifications(in engine: Engine) {
+    func sendNotifications() {
         guard !changed.isEmpty else { return }
         let feeds = changed.take()
         for feed in feeds where feed.state == .live && feed.hasNotifications {
-            send(feed, next: feed.shard.ledger.nextOrdinal, in: engine)
+            send(feed, next: feed.shard.ledger.nextOrdinal)
         }
         changed.reuse(feeds)
     }
 
     /// Sends the heartbeats of the feeds, and reads a part of a backlog.
-    func tick(in engine: Engine) {
-        let applied = Int(engine.metrics.appliedRecords - appliedRecords)
-        appliedRecords = engine.metrics.appliedRecords
+    func tick() {
+        let applied = Int(context.metrics.appliedRecords - appliedRecords)
+        appliedRecords = context.metrics.appliedRecords
         extraRecords = hasBacklog ? min(extraRecords + 2 * applied, Limits.feedExtraRecords) : 0
         guard !beats.isEmpty || !slow.isEmpty else { return }
-        while let (feed, due) = beats.first, due <= engine.now {
+        while let (feed, due) = beats.first, due <= now {
             beats.removeFirst()
             guard feed.state != .ended else { continue }
             // A feed that is reading may have lines for a frame that is not complete.
             if feed.state != .reading {
-                send(feed, next: feed.state == .live ? feed.shard.ledger.nextOrdinal : feed.next, in: engine)
+                send(feed, next: feed.state == .live ? feed.shard.ledger.nextOrdinal : feed.next)
             }
-            beats.append((feed, engine.now + Self.beat))
+            beats.append((feed, now + Self.beat))
         }
-        wakeReaders(in: engine)
-        readPast(in: engine)
+        wakeReaders()
+        readPast()
     }
 
     /// Sends the lines of a feed. Everything below `next` is sent then. If the reader is too slow, the lines are
     /// dropped, and read from the log later.
-    func send(_ feed: Feed, next: Ordinal, in engine: Engine) {
-        guard let connection = engine.connections[feed.reply.connection] else { return }
-        guard hasRoom(connection, in: engine) else { return feed.hasNotifications ? stall(feed, connection) : () }
-        engine.metrics.notifications += UInt64(feed.lineCount)
-        if feed.isExpired { engine.metrics.expiredFrames += 1 }
+    func send(_ feed: Feed, next: Ordinal) {
+        guard let connection = links.connections[feed.reply.connection] else { return }
+        guard hasRoom(connection) else { return feed.hasNotifications ? stall(feed, connection) : () }
+        context.metrics.notifications += UInt64(feed.lineCount)
+        if feed.isExpired { context.metrics.expiredFrames += 1 }
         feed.write(to: &connection.output, next: next)
-        engine.markDirty(connection)
+        links.markDirty(connection)
     }
 
-    func hasRoom(_ connection: Connection, in engine: Engine) -> Bool {
-        connection.unsentBytes + connection.output.byteCount < engine.configuration.feedWindowBytes
+    func hasRoom(_ connection: Connection) -> Bool {
+        connection.unsentBytes + connection.output.byteCount < context.configuration.feedWindowBytes
     }
 
     // MARK: Slow readers
@@ -254,29 +267,14 @@ final class Subscriptions {
     }
 
     /// Lets feeds go on whose readers have taken enough.
-    private func wakeReaders(in engine: Engine) {
+    private func wakeReaders() {
         guard !slow.isEmpty else { return }
-        for connection in slow where hasRoom(connection, in: engine) {
+        for connection in slow where hasRoom(connection) {
             for feed in connection.feeds where feed.state == .stalled { fallBehind(feed) }
             if connection.unsentBytes == 0 { connection.isSlow = false }
         }
         slow.removeAll { !$0.isSlow }
     }
-}
-
-extension Engine {
-    /// The node calls this after it has given output to a connection, if the socket has not taken all of it. And then
-    /// in each tick, for the connections in `slowReaders`.
-    package func unsent(_ bytes: Int, on id: ConnectionID) {
-        guard let connection = connections[id], !connection.feeds.isEmpty || connection.unsentBytes > 0 else { return }
-        subscriptions.unsent(bytes, on: connection)
-    }
-
-    /// Subscribers that have not taken all output yet.
-    package var slowReaders: [ConnectionID] { subscriptions.slow.map(\.id) }
-
-    /// Number of subscriptions of this node, each to one shard.
-    package var subscriptionCount: Int { groups.clearing.reduce(0) { $0 + $1.feeds.count } }
 }
 
 extension Authority {

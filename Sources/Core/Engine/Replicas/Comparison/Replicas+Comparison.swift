@@ -9,7 +9,7 @@ import SuanpanRaft
 ///                                                                                      └─ other state ────▶ rebuilt
 /// ```
 /// So one against one, neither has a quorum, and the shard waits for the third.
-extension Engine {
+extension Replicas {
     /// `nil` while the log looks up the replica's last committed entry for the first time.
     func claim(of group: Group) -> HistoryClaim? {
         let index = group.raft.commit
@@ -34,7 +34,7 @@ extension Engine {
     }
 
     func lookUp(_ index: LogIndex, in group: Group) -> EntryLookUp {
-        isLogBegun(of: group) ? log.lookUp(index, of: group.shard, ops: &effects.disk) : .notFound
+        isLogBegun(of: group) ? log.lookUp(index, of: group.shard, ops: &context.effects.disk) : .notFound
     }
 
     /// See `HistoryClaim.confirmed`.
@@ -46,7 +46,7 @@ extension Engine {
 
     /// Compares all replicas with the latest notice of a peer. Without a notice, they forget the peer's replicas.
     func compareReplicas(with peer: Peer) {
-        guard phase == .running || phase == .stopping else { return }
+        guard context.isServing else { return }
         var claims = (peer.notice?.claims ?? [])[...]
         let told = peer.notice?.disputes.filter { $0.node == me.node } ?? []
         for group in groups.all {
@@ -120,7 +120,7 @@ extension Engine {
     }
 
     private func checkpoint(beside mine: StateHash, on node: NodeID) -> StateHash? {
-        peer(node)?.notice?.hashes.first { $0.shard == mine.shard && $0.index == mine.index }
+        links.peer(node)?.notice?.hashes.first { $0.shard == mine.shard && $0.index == mine.index }
     }
 
     private func dispute(_ subject: Dispute.Subject, at index: LogIndex, of group: Group, with position: Int) {
@@ -128,8 +128,8 @@ extension Engine {
         guard other.found == nil else { return }
         group.comparison.others[position].found = Dispute(
             shard: group.shard, node: other.node, subject: subject, index: index)
-        metrics.stateHashMismatches += 1
-        emit(
+        context.metrics.stateHashMismatches += 1
+        context.emit(
             subject == .entries ? .entriesMismatch : .stateMismatch, of: group.shard,
             ["index": "\(index)", "peer": "\(other.node)"])
     }
@@ -141,19 +141,7 @@ extension Engine {
         if dispute.subject == .entries { searchFork(before: dispute.index, of: group, with: other.node) }
         guard group.raft.halted == nil, isOutvoted(group, by: other, in: dispute) else { return }
         if dispute.subject == .entries { return raft(of: group) { $0.halt(.committedConflict(dispute.index), &$1) } }
-        // Without a state, this replica is being rebuilt, and the other one has not heard of that yet.
-        guard !group.lacksState else { return }
-        // If it happens twice, the cause is in the program or the machine, and a third try would not help.
-        if rebuilt.contains(group.shard) { return raft(of: group) { $0.halt(.otherState(dispute.index), &$1) } }
-        // The replica gives up its runs too, so the other one must have them all.
-        guard isRunning, !group.isLeader, peer(other.node)?.isWhole(group.shard) == true,
-            log.term(of: group.shard, at: group.applied) == group.head.term, retire(group)
-        else { return }
-        rebuilt.insert(group.shard)
-        log.appendHardState(group.raft.hardState, shard: group.shard)
-        discardState(of: group.shard, through: group.head)
-        emit(.replicaRebuilt, of: group.shard, ["index": "\(dispute.index)"])
-        sendNotices()
+        raise(.stateOutvoted(group, at: dispute.index, by: other.node))
     }
 
     private func isOutvoted(_ group: Group, by other: Comparison.Other, in dispute: Dispute) -> Bool {

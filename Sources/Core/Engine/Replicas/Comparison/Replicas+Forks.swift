@@ -9,12 +9,12 @@ import SuanpanWire
 /// ```
 ///   dispute ──▶ search ──▶ the halted replica's notice ──▶ the cluster map ──▶ `cluster recover` ends it
 /// ```
-extension Engine {
+extension Replicas {
     /// The forks of halted replicas, also those that the map does not have yet.
-    package var forks: [ClusterMap.Fork] {
-        var all = maps.newest.forks
-        guard maps.newest.epoch == map.epoch else { return all }
-        for fork in ownForks + peers.flatMap({ $0.notice?.forks ?? [] })
+    var forks: [ClusterMap.Fork] {
+        var all = context.newestMap.forks
+        guard context.newestMap.epoch == context.map.epoch else { return all }
+        for fork in ownForks + links.peers.flatMap({ $0.notice?.forks ?? [] })
         where !all.contains(where: { $0.shard == fork.shard && $0.replica == fork.replica }) {
             all.append(fork)
         }
@@ -41,12 +41,12 @@ extension Engine {
 
     /// Whether a replica has committed nothing since its shard was recovered. If it differs, it was given up.
     func precedesLoss(_ committed: HistoryClaim.Entry?, of shard: ShardID) -> Bool {
-        committed?.term.epoch ?? .zero < map.lostIn(shard)
+        committed?.term.epoch ?? .zero < context.map.lostIn(shard)
     }
 
     /// Halts a replica whose fork the map has. So it stays halted after a restart, also if it meets no peer.
     func haltIfForked(_ group: Group) {
-        guard let fork = map.forks.first(where: { $0.shard == group.shard && $0.replica == me }) else { return }
+        guard let fork = context.map.forks.first(where: { $0.shard == group.shard && $0.replica == me }) else { return }
         raft(of: group) { $0.halt(.committedConflict(fork.index), &$1) }
     }
 
@@ -62,7 +62,7 @@ extension Engine {
     func searchFork(before index: LogIndex, of group: Group, with node: NodeID) {
         let search = group.comparison.search ?? ForkSearch(fork: .init(group.shard, of: me, at: index), high: index)
         group.comparison.search = search
-        if let range = search.range { requestEntries(group.shard, range, of: node) }
+        if let range = search.range { links.requestEntries(group.shard, range, of: node) }
     }
 
     /// Compares the entries of the other side with the own log.
@@ -94,6 +94,11 @@ extension Engine {
     // MARK: Status
 
     private static let forkAdvice = "keep all disks; suanpan audit; suanpan cluster recover"
+
+    /// What to do with a node whose data is of no use to its shards any more. It may have payments that no other has.
+    static func newDisk(for node: NodeID) -> String {
+        "stop node \(node), move its data directory to a safe place, and start it again"
+    }
 
     /// What the leader of a shard says about its forks.
     func forkBlocker(of group: Group) -> Blocker? {

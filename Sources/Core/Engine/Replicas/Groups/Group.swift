@@ -42,7 +42,7 @@ final class Group {
     var postponed = PostponedRefusals()
     /// When this replica became the leader.
     var leaderSince: MonotonicTime?
-    /// Since when this replica has neither led nor heard a leader, as `Housekeeping` has seen it once a second.
+    /// Since when this replica has neither led nor heard a leader, as `LeaderWatch` has seen it once a second.
     var leaderlessSince: MonotonicTime?
     var catchUp = CatchUp()
     /// When this node last tried to return the group to its preferred leader, and how long it waits before the next
@@ -154,13 +154,16 @@ final class Group {
             && header.windows.settled >= ledger.windowState.settled
     }
 
-    func apply(_ entry: RaftEntry, in engine: Engine) {
+    func apply(_ entry: RaftEntry, in context: NodeContext) -> AppliedEntry {
         precondition(entry.index == applied.next, "apply out of order: \(entry.index) after \(applied) in \(shard)")
+        var result = AppliedEntry(entry: entry)
         switch entry.kind {
         case .data:
             switch machine {
-            case .clearing(let shard): shard.apply(entry, in: engine)
-            case .directory(let directory): directory.apply(entry, in: engine)
+            case .clearing(let shard):
+                result.beginsEpoch = entry.term.epoch > shard.ledger.epoch
+                shard.apply(entry, in: context)
+            case .directory(let directory): directory.apply(entry, in: context)
             }
         case .configuration:
             guard let membership = try? Membership(decoding: entry.payload) else {
@@ -171,28 +174,19 @@ final class Group {
         }
         head.pass(entry)
         comparison.reach(runningHash)
-        // A replay is faster than the notices, and must not pass a claim without comparing it.
-        if applied.rawValue % UInt64(Comparison.memory) == 0 {
-            for other in comparison.others.indices { engine.compareHashes(of: self, with: other) }
-        }
         stuckSince = nil
         raft.applied(through: entry.index)
         if isLeader, readyTerm != raft.term, entry.term == raft.term {
+            result.makesReady = true
             readyTerm = raft.term
-            failoverTime = raft.leaderHeardAt.map { engine.now - $0 }
-            if let failoverTime { engine.metrics.failoverTime.add(failoverTime) }
-            switch machine {
-            case .clearing(let shard): shard.becameReady(in: engine)
-            case .directory(let directory): directory.becameReady(in: engine)
-            }
-            engine.refusePostponed(self)
+            failoverTime = raft.leaderHeardAt.map { context.now - $0 }
+            if let failoverTime { context.metrics.failoverTime.add(failoverTime) }
         }
-        if isCheckpointDue { engine.takeCheckpoint(self) }
-        if shard.isDirectory, entry.kind == .data { engine.sendNotices() }
+        return result
     }
 
     /// Runs for every entry, so it does without the existential `ledger`.
-    private var isCheckpointDue: Bool {
+    var isCheckpointDue: Bool {
         switch machine {
         case .clearing(let shard): shard.ledger.checkpointDue || shard.hasLongReplay
         case .directory(let directory): directory.ledger.checkpointDue
@@ -203,16 +197,6 @@ final class Group {
     func resumeApply() {
         isReading = false
         readFailedAt = nil
-    }
-
-    /// This replica no longer leads. It refuses all requests that it holds, so that the clients retry at the next
-    /// leader.
-    func lostLeadership(in engine: Engine) {
-        readyTerm = nil
-        switch machine {
-        case .clearing(let shard): shard.refuseAll(in: engine)
-        case .directory(let directory): directory.refuseAll(in: engine)
-        }
     }
 
     // MARK: Checkpoints and snapshots

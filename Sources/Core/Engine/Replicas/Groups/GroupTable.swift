@@ -20,6 +20,9 @@ struct GroupTable {
     /// `nil` if this node has no replica of the shard.
     subscript(shard: ShardID) -> Group? { Int(shard.rawValue) < byShard.count ? byShard[Int(shard.rawValue)] : nil }
 
+    /// False after the replica was removed, even if the shard has a new replica on this node.
+    func contains(_ group: Group) -> Bool { self[group.shard] === group }
+
     mutating func add(_ group: Group) { set(group, for: group.shard) }
 
     mutating func remove(_ group: Group) { set(nil, for: group.shard) }

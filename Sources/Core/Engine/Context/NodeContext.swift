@@ -1,0 +1,108 @@
+import SuanpanClearingModel
+
+/// What all parts of an engine share: the time, the configuration, the cluster map, and where metrics and effects go.
+/// It refers to no other part, so nobody can reach another part through it.
+final class NodeContext {
+    enum Phase { case starting, running, stopping, failed }
+
+    let configuration: EngineConfiguration
+    let me: ReplicaID
+    /// The cluster map that this node uses. Only `Placement` changes the two maps.
+    var map: ClusterMap
+    /// `map`, or a newer map that waits for the disk.
+    var newestMap: ClusterMap
+    var phase = Phase.starting
+    var metrics = EngineMetrics()
+    var effects = EngineEffects()
+    var random: SeededRandom
+
+    private(set) var now: MonotonicTime
+    /// The time according to `clock`, which may differ from the node's wall clock.
+    private(set) var wall: WallTime
+    /// When `wall` was read. During a loop iteration, `now` moves on.
+    private(set) var wallReadAt: MonotonicTime
+    private(set) var clock: SteadyClock
+    /// The number of this loop iteration.
+    var iteration: UInt64 = 1
+    private var nextToken: UInt64 = 1
+
+    init(configuration: EngineConfiguration, now: MonotonicTime, wall: WallTime) {
+        self.configuration = configuration
+        me = configuration.replica
+        map = configuration.map
+        newestMap = configuration.map
+        random = SeededRandom(seed: configuration.seed)
+        self.now = now
+        self.wall = wall
+        wallReadAt = now
+        clock = SteadyClock(now: now, wall: wall)
+    }
+
+    /// Whether the replicas work: the log is replayed, and the engine has not failed.
+    var isServing: Bool { phase == .running || phase == .stopping }
+
+    /// Returns a number that no other request of this process has.
+    func token() -> UInt64 {
+        defer { nextToken += 1 }
+        return nextToken
+    }
+
+    /// Ends the process after this loop iteration.
+    func fail(configuration: Bool = false, _ text: String) {
+        phase = .failed
+        if effects.fatal == nil { effects.fatal = EngineFailure(isConfiguration: configuration, text: text) }
+    }
+
+    /// Reports an event to the node's log, the metrics and the simulator's count of rare events.
+    ///
+    /// - Parameter severity: replaces the usual severity of this kind.
+    func emit(
+        _ kind: EngineEvent.Kind, of shard: ShardID? = nil, _ details: KeyValuePairs<String, String> = [:],
+        severity: EngineEvent.Severity? = nil
+    ) {
+        if let counter = kind.counter { metrics[keyPath: counter] += 1 }
+        kind.rareEvent?.happened()
+        effects.events.append(
+            EngineEvent(kind: kind, severity: severity ?? kind.definition.severity, shard: shard, details: details))
+    }
+
+    // MARK: Time
+
+    func advance(to now: MonotonicTime) { self.now = max(self.now, now) }
+
+    /// - Parameter newestEntry: returns the latest ledger time in the logs of this node.
+    func observe(_ now: MonotonicTime, _ wall: WallTime, newestEntry: () -> WallTime) {
+        advance(to: now)
+        let leaptBefore = clock.jumpMicros != 0
+        self.wall = clock.read(now: self.now, wall: wall, newestEntry: newestEntry)
+        wallReadAt = self.now
+        guard leaptBefore != (clock.jumpMicros != 0) else { return }
+        if leaptBefore { return emit(.clockRestored) }
+        emit(
+            .clockJump,
+            [
+                "seconds": "\(clock.jumpMicros / 1_000_000)",
+                "action": "set the clock right; if it is right now, restart the nodes one after the other",
+            ])
+    }
+
+    /// The date by this node's clock.
+    var today: BusinessDay { configuration.topology.calendar.day(at: wall) }
+
+    /// Whether an idle log needs an entry, so that its age does not look like an outage after a restart.
+    func isStale(_ ledgerTime: WallTime) -> Bool {
+        ledgerTime > .zero && wall > ledgerTime && wall.rawValue - ledgerTime.rawValue >= Limits.idleEntryInterval
+    }
+}
+
+/// A part of the engine. It uses the most frequent members of the context as its own.
+protocol NodePart: AnyObject {
+    var context: NodeContext { get }
+}
+
+extension NodePart {
+    var me: ReplicaID { context.me }
+    var now: MonotonicTime { context.now }
+    var wall: WallTime { context.wall }
+    var phase: NodeContext.Phase { context.phase }
+}

@@ -1,0 +1,200 @@
+import DequeModule
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
+
+/// The leader of a shard that clears payments, with everything that is on its way into the log. It is made when a
+/// replica has become a ready leader, and dropped with that leadership. So no state is left for the next one.
+final class ShardLeader: NodePart {
+    /// What the leader must know about a sealed entry until the entry is applied.
+    struct SealedEntry {
+        var requests: [PendingRequest]
+        var records: Int
+        /// The windows in the entry's header. The next entry continues with them.
+        var windows: WindowState
+        var closedAt: MonotonicTime
+        var timeShift: Int64
+    }
+
+    let context: NodeContext
+    let links: Links
+    let replicas: Replicas
+    let exchange: CreditExchange
+    let group: Group
+    let replica: ClearingShard
+    /// Only a follower installs snapshots, so the ledger stays the same object.
+    let ledger: ShardLedger
+
+    var open = OpenEntry()
+    /// Entries that are sealed and wait for room in the pipeline, oldest first.
+    var closed = Deque<(payload: Slab, entry: SealedEntry)>()
+    /// Proposed entries that are not applied yet, oldest first.
+    var proposed = Deque<(index: LogIndex, term: Term, entry: SealedEntry)>()
+    /// Number of records that the leader has accepted and not applied yet.
+    var queuedRecords = 0
+    /// Ledger time, ordinal and windows for the next entry.
+    var sequence: EntrySequence
+    var timeouts: TimeoutClock
+    var proposedRecords: Int { proposed.reduce(0) { $0 + $1.entry.records } }
+    /// Whether a round has ended since the open entry was last closed. The entry then waits only for the pipeline.
+    var isOpenEntryDue = true
+    var lastProposal = MonotonicTime(0)
+    var lastFlush = MonotonicTime(0)
+    var outgoing: [OutgoingStream]
+    var incoming: [IncomingStream]
+    /// The open request to the directory: when it was sent, and the version after which changes are wanted.
+    var directoryPull: (sentAt: MonotonicTime, cursor: DirectoryVersion)?
+    /// The directory update and the markers that wait for the next entry.
+    var waitingUpdate: DirectoryUpdate?
+    var waitingMarkers: [Marker] = []
+    var markersCheckedAt: MonotonicTime?
+    /// The directory version whose calendar the next check of the markers waits for.
+    var awaitedCalendar: DirectoryVersion?
+    /// True if something has changed since `sendCredits` last ran.
+    var mayOweCredits = true
+    /// True if a tick found this shard at rest, and nothing has arrived or was applied since. Then the end of a loop
+    /// iteration has nothing to do for this shard.
+    var isQuiet = false
+    /// Whether this leader has records in flight that end overdue payments, and when it last checked for such payments.
+    var isEndingOverdue = false
+    var overdueCheckedAt = MonotonicTime(0)
+    var responseDelay = ResponseDelay()
+
+    init(
+        of replica: ClearingShard, _ context: NodeContext, _ links: Links, _ replicas: Replicas,
+        _ exchange: CreditExchange
+    ) {
+        self.context = context
+        self.links = links
+        self.replicas = replicas
+        self.exchange = exchange
+        self.replica = replica
+        group = replica.group
+        ledger = replica.ledger
+        sequence = ledger.sequence
+        timeouts = TimeoutClock(ledger.lastLedgerTime, appliedAt: replica.appliedAt ?? context.now)
+        outgoing = Array(repeating: OutgoingStream(), count: ledger.shardCount + 1)
+        incoming = Array(repeating: IncomingStream(), count: ledger.shardCount + 1)
+        forgetStaged()
+        for source in 1..<incoming.count { incoming[source].inherited = incoming[source].staged.number }
+        replica.rules.learning = (now, nil)
+        learnRules(newest: replicas.newestDirectory.version)
+        context.emit(.shardReady, of: shard, ["term": "\(group.raft.term)"])
+    }
+
+    var shard: ShardID { group.shard }
+    /// False from the moment in which Raft has ended the leadership, until this object is dropped.
+    var isReady: Bool { group.isReady }
+    private var holdsNothing: Bool { proposed.isEmpty && closed.isEmpty && open.isEmpty }
+
+    /// Whether nothing waits to be logged, sent or confirmed. O(shards).
+    ///
+    /// - Parameter newest: the newest windows that this node has heard of.
+    func isAtRest(_ newest: WindowState) -> Bool {
+        holdsNothing && waitingUpdate == nil && waitingMarkers.isEmpty && !isBehind(newest) && !ledger.hasOpenCredits
+            && !ledger.hasClosableCredits
+            && (1..<outgoing.count).allSatisfy { other in
+                let id = ShardID(UInt16(other))
+                return ledger.confirmed(by: id).number == ledger.lastClosed(to: id).number
+                    && outgoing[other].waitingConfirmation == nil && incoming[other].waiting.isEmpty
+                    && !incoming[other].owesConfirmation
+            }
+    }
+
+    /// Whether the last entry of this leader names older windows than these, or has an older epoch. Then another entry
+    /// is due, also without payments: windows close and are settled, and epochs begin, only when an entry is applied.
+    func isBehind(_ newest: WindowState) -> Bool {
+        sequence.windows.open < newest.open || sequence.windows.settled < newest.settled
+            || ledger.epoch < group.raft.term.epoch && proposed.isEmpty && closed.isEmpty
+    }
+
+    // MARK: Applied entries
+
+    /// Returns the requests whose records are in an entry that was just applied, in the order of its decisions.
+    func takeRequests(of applied: AppliedEntry) -> [PendingRequest] {
+        let entry = applied.entry
+        if applied.beginsEpoch { forgetStagedCredits() }
+        isQuiet = false
+        mayOweCredits = true
+        noteAppliedBatches(entry)
+        responseDelay.applied(through: ledger.nextOrdinal, responded: ledger.respondedSample, now: now)
+        guard let (index, term, sealed) = proposed.first, index <= entry.index else { return [] }
+        guard index == entry.index, term == entry.term, sealed.records == replica.decisions.count else {
+            preconditionFailure("proposal \(index) of \(shard) was replaced by another entry")
+        }
+        proposed.removeFirst()
+        queuedRecords -= sealed.records
+        context.metrics.commitTime.add(now - sealed.closedAt)
+        return sealed.requests
+    }
+
+    /// Notes which sources need a confirmation, because this entry has applied their batches.
+    private func noteAppliedBatches(_ entry: RaftEntry) {
+        guard let header = EntryHeader.peek(entry.payload.bytes), header.sectionCount > 0 else { return }
+        for source in 1..<incoming.count {
+            let number = ledger.incomingCursor(from: ShardID(UInt16(source))).number
+            if number > incoming[source].confirmedSeen {
+                incoming[source].confirmedSeen = number
+                incoming[source].owesConfirmation = true
+            }
+        }
+    }
+
+    // MARK: The end of the leadership
+
+    /// Refuses every request that this leader holds. Entries that are already proposed may still be committed by the
+    /// next leader. So the refusal of their requests says that the result is in doubt. The client then sends the same
+    /// ids again.
+    func refuseAll() {
+        let inDoubt = proposed.flatMap { $0.entry.requests }
+        if !inDoubt.isEmpty { RareEvent.refusedInDoubt.happened() }
+        for request in inDoubt { refuse(request, inDoubt: true) }
+        proposed.removeAll()
+        refuseUnproposed()
+    }
+
+    /// Refuses the requests that are not proposed to Raft yet, and forgets the sections that were prepared with them.
+    func refuseUnproposed() {
+        let unproposed = closed.flatMap { $0.entry.requests } + open.requests
+        for request in unproposed { refuse(request, inDoubt: false) }
+        for dropped in closed { timeouts.takeBack(dropped.entry.timeShift) }
+        closed.removeAll()
+        open = OpenEntry()
+        queuedRecords = proposedRecords
+        forgetStaged()
+    }
+
+    private func refuse(_ request: PendingRequest, inDoubt: Bool) {
+        guard !request.reply.isNobody else { return }
+        replica.dequeue(request)
+        links.release(request)
+        replicas.refuse(request.reply, shard: shard, .notLeader, inDoubt: inDoubt)
+    }
+
+    /// Resets the state of the credit streams and the stamps to what is applied and proposed.
+    private func forgetStaged() {
+        isQuiet = false
+        isEndingOverdue = false
+        mayOweCredits = true
+        sequence = EntrySequence(
+            ledgerTime: sequence.ledgerTime, nextOrdinal: ledger.nextOrdinal + queuedRecords,
+            windows: proposed.last?.entry.windows ?? ledger.windowState, horizon: sequence.horizon)
+        waitingUpdate = nil
+        waitingMarkers = []
+        directoryPull = nil
+        markersCheckedAt = nil
+        awaitedCalendar = nil
+        forgetStagedCredits()
+    }
+
+    private func forgetStagedCredits() {
+        for source in incoming.indices {
+            let applied = ledger.incomingCursor(from: ShardID(UInt16(source)))
+            // The previous leader may have failed before it sent the confirmation.
+            incoming[source] = IncomingStream(
+                staged: applied, confirmedSeen: applied.number, owesConfirmation: applied.number.count > 0)
+        }
+        for destination in outgoing.indices { outgoing[destination] = OutgoingStream() }
+    }
+}
