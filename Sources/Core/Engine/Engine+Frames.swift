@@ -27,6 +27,7 @@ extension Engine {
             connection.frameBegan = nil
             guard !connection.isClosing else { return }
             dispatch(header, payload, connection)
+            dispatchEvents()
         }
         if let error {
             context.metrics.malformedFrames += 1
@@ -44,6 +45,7 @@ extension Engine {
         payments.subscriptions.ended(connection)
         copies.connectionEnded(id, "connection lost")
         replicas.connectionEnded(connection)
+        dispatchEvents()
     }
 
     /// Returns the bytes that wait to be sent on a connection, and removes them from the queue.

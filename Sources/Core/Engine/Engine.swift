@@ -41,7 +41,6 @@ package final class Engine: NodePart {
         copies = Copies(context, links, replicas)
         placement = Placement(context, links, replicas, payments, copies)
         notices = Notices(context, links, replicas, payments)
-        replicas.raise = { [unowned self] in dispatch($0) }
     }
 
     // MARK: A loop iteration
@@ -52,13 +51,14 @@ package final class Engine: NodePart {
         observe(now, wall)
         context.iteration += 1
         guard context.isServing else { return }
-        replicas.drainLogEvents()
+        drainLog()
         for group in replicas.groups.all where group.applied < group.commit {
             payments.batching.noteWork(now)
             applyAndReply(group)
+            dispatchEvents()
         }
         payments.propose()
-        replicas.drainLogEvents()
+        drainLog()
         copies.continueInstalls()
         replicas.continueWrites()
         links.flushPeers()
@@ -86,7 +86,7 @@ package final class Engine: NodePart {
         // nothing more.
         guard phase != .failed else { return }
         if !placement.files.complete(completion) { replicas.complete(completion) }
-        replicas.drainLogEvents()
+        drainLog()
     }
 
     /// The work that has been collected since the last call of `takeEffects`.
@@ -126,6 +126,7 @@ package final class Engine: NodePart {
         }
         guard context.isServing else { return }
         replicas.tick(hasReadSockets: hasReadSockets)
+        dispatchEvents()
         if links.linkWatch.isDue(now) {
             links.endSilentLinks()
             notices.broadcast()
@@ -134,17 +135,18 @@ package final class Engine: NodePart {
         }
         payments.tick()
         replicas.tickStorage()
-        replicas.drainLogEvents()
+        drainLog()
         if beginsSecond() {
             links.watch()
             replicas.watch()
             payments.watch()
             copies.watch()
             placement.watch()
-            replicas.drainLogEvents()
+            drainLog()
         }
         copies.tick()
         placement.tick()
+        dispatchEvents()
     }
 
     /// `tick` is due at the next multiple of this time on the monotonic clock, so that it meets the heartbeats. The
@@ -169,6 +171,17 @@ package final class Engine: NodePart {
     }
 
     // MARK: Events of the replicas
+
+    /// Hands the waiting events to their owners. This must happen before the next frame, log event or entry is handled:
+    /// a leader that has lost its term must be dropped before its replica applies the entries of another leader.
+    func dispatchEvents() {
+        while let event = replicas.takeEvent() { dispatch(event) }
+    }
+
+    /// Also lets the replicas handle all events of their log.
+    private func drainLog() {
+        repeat { dispatchEvents() } while replicas.handleLogEvent()
+    }
 
     private func dispatch(_ event: ReplicaEvent) {
         switch event {
@@ -206,6 +219,7 @@ package final class Engine: NodePart {
         guard phase == .running else { return }
         context.phase = .stopping
         placement.resign()
+        dispatchEvents()
     }
 
     package var isDrained: Bool {

@@ -19,7 +19,7 @@ package struct FairQueue<Account: Hashable, Item> {
     /// The next item of the next account. The account then goes to the end of the queue.
     package mutating func next() -> Item? { next { _ in true } }
 
-    /// The same, but without the items that nobody needs any more. They leave the queue.
+    /// Like `next()`, but skips the items that nobody needs any more. They leave the queue.
     package mutating func next(where isNeeded: (Item) -> Bool) -> Item? {
         while let account = order.popFirst() {
             while let item = waiting[account]!.popFirst() {

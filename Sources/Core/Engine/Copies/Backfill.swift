@@ -23,21 +23,20 @@ final class Backfill: NodePart {
         /// This round does not request entries before the cursor. They are fetched, or no peer has them.
         var cursor: LogIndex {
             didSet {
-                tried = []
+                fetch.reset()
                 next = nil
             }
         }
-        /// The request that waits for a reply.
-        var pending: (node: NodeID, range: IndexRange, at: MonotonicTime)?
-        /// Peers that do not have the entry at `cursor`, or do not reply.
-        var tried: [NodeID] = []
-        /// The lowest entry after `cursor` that one of these peers has.
+        var fetch = PeerFetch(timeout: Backfill.timeout)
+        /// The entries of the last request.
+        var requested = IndexRange(from: .zero, through: .zero)
+        /// The lowest entry after `cursor` that one of the tried peers has.
         var next: LogIndex?
         var fetched = 0
 
-        mutating func hasNothing(_ node: NodeID, next: LogIndex?) {
-            pending = nil
-            tried.append(node)
+        /// The asked peer lacks the entry at `cursor`.
+        mutating func skipPeer(next: LogIndex?) {
+            fetch.skipAsked()
             if let next { self.next = min(self.next ?? next, next) }
         }
     }
@@ -82,11 +81,8 @@ final class Backfill: NodePart {
     ///
     /// - Parameter mayRequest: whether no more important work is in progress.
     func tick(mayRequest: @autoclosure () -> Bool) {
-        guard let round, now >= due else { return }
-        if let pending = round.pending {
-            guard now - pending.at >= Self.timeout || !links.isConnected(to: pending.node) else { return }
-            self.round!.hasNothing(pending.node, next: nil)
-        }
+        guard let round, now >= due, !round.fetch.awaitsReply(over: links) else { return }
+        self.round!.fetch.skipAsked()
         if mayRequest() { requestNext() }
     }
 
@@ -97,18 +93,16 @@ final class Backfill: NodePart {
         }
         let from = max(gap.from, round.cursor)
         if from > round.cursor { self.round!.cursor = from }
-        let tried = self.round!.tried
+        let tried = self.round!.fetch.tried
         let group = round.shard.group
-        // The leader has the most work, so it is tried last.
-        let leader = group.raft.leader?.node
-        let reachable = replicas.copySources(of: group).filter { !tried.contains($0) }
-        guard let node = reachable.first(where: { $0 != leader }) ?? reachable.first else {
+        let sources = replicas.copySources(of: group)
+        guard let node = self.round!.fetch.ask(among: sources, leader: group.raft.leader?.node, now: now) else {
             // If no peer could be tried, some peer may still have the entries. Then the round waits and skips nothing.
             due = now + (tried.isEmpty ? Self.timeout : .milliseconds(20))
             return tried.isEmpty ? () : skip()
         }
         let range = IndexRange(from: from, through: gap.through)
-        self.round!.pending = (node, range, now)
+        self.round!.requested = range
         context.metrics.backfillRequests += 1
         links.requestEntries(group.shard, range, of: node)
     }
@@ -134,25 +128,24 @@ final class Backfill: NodePart {
 
     /// Accepts a peer's reply, if it belongs to the current request.
     func receive(_ reply: RepairReply, from node: NodeID, mayRequest: @autoclosure () -> Bool) {
-        guard let round, let pending = round.pending, round.shard.shard == reply.shard, pending.node == node,
-            pending.range.from == reply.from
+        guard let round, round.shard.shard == reply.shard, round.fetch.asked == node,
+            round.requested.from == reply.from
         else { return }
         guard let last = reply.entries.last else {
-            self.round!.hasNothing(node, next: reply.next)
+            self.round!.skipPeer(next: reply.next)
             if mayRequest() { requestNext() }
             return
         }
         if let reason = mismatch(
-            in: reply, pending.range, round.shard, logStart: replicas.log.start(of: reply.shard).term)
+            in: reply, round.requested, round.shard, logStart: replicas.log.start(of: reply.shard).term)
         {
             context.emit(.backfillRefused, of: reply.shard, ["from": "\(node)", "reason": reason])
-            return self.round!.hasNothing(node, next: nil)
+            return self.round!.skipPeer(next: nil)
         }
         let ranges = replicas.missingEntries(of: round.shard)
         let wanted = reply.entries.filter { entry in ranges.contains { $0.contains(entry.index) } }
         replicas.log.appendRepair(wanted, shard: reply.shard)
         context.metrics.backfilledEntries += UInt64(wanted.count)
-        self.round!.pending = nil
         self.round!.cursor = last.index.next
         self.round!.fetched += wanted.count
         budget.spend(reply.entries.reduce(0) { $0 + $1.payload.count }, rate: replicas.copyRate, now: now)

@@ -9,13 +9,12 @@ import SuanpanWire
 ///  a gap ──▶ runListRequest ──▶ the peer's names ──▶ RunRepair ──▶ runRequest ──▶ runReply ──▶ checked, written
 /// ```
 final class RunCopier: NodePart {
-    private static let timeout = MonotonicTime.Span.seconds(2)
-    /// With `Limits`, ten years of the top level.
+    /// The most names in a reply. With the sizes in `Limits`, these are the largest sorted runs of ten years.
     private static let maximumNames = 40_000
 
-    private var pending: (node: NodeID, token: UInt64, at: MonotonicTime)?
-    /// The peers that did not have the wanted blocks.
-    private var tried: [NodeID] = []
+    private var fetch = PeerFetch(timeout: .seconds(2))
+    /// Identifies the last request for blocks.
+    private var token: UInt64 = 0
 
     let context: NodeContext
     private let links: Links
@@ -48,24 +47,19 @@ final class RunCopier: NodePart {
 
     /// Requests the blocks that the repair wants, if the budget allows it.
     func requestBlocks() {
-        if let pending {
-            guard now - pending.at >= Self.timeout || !links.isConnected(to: pending.node) else { return }
-            tried.append(pending.node)
-            self.pending = nil
-        }
+        guard !fetch.awaitsReply(over: links) else { return }
+        fetch.skipAsked()
         replicas.runs.continueRepairs(now: now)
         guard let repair = replicas.runs.repair, let blocks = repair.wanted, now >= budget.due,
             !restoreTarget.brings(repair.name)
         else { return }
         guard let group = replicas.groups[repair.name.shard] else { return repair.giveUp() }
-        // The leader has the most work, so it is tried last.
-        let nodes = replicas.hasRoomForCopies ? replicas.copySources(of: group).filter { !tried.contains($0) } : []
-        guard let node = nodes.first(where: { $0 != group.raft.leader?.node }) ?? nodes.first else {
-            tried = []
+        let nodes = replicas.hasRoomForCopies ? replicas.copySources(of: group) : []
+        guard let node = fetch.ask(among: nodes, leader: group.raft.leader?.node, now: now) else {
+            fetch.reset()
             return repair.giveUp()
         }
-        let token = context.token()
-        pending = (node, token, now)
+        token = context.token()
         links.sendFrame(.runRequest, to: node) {
             $0.u64(token)
             repair.name.encode(into: &$0)
@@ -96,12 +90,11 @@ final class RunCopier: NodePart {
             }
         default:
             let (token, blocks) = (try reader.u64(), try reader.raw(reader.left))
-            guard pending?.node == node, pending?.token == token, let repair = replicas.runs.repair else { return }
-            pending = nil
+            guard fetch.asked == node, token == self.token, let repair = replicas.runs.repair else { return }
             budget.spend(blocks.count, rate: replicas.copyRate, now: now)
             context.metrics.fetchedRunBytes += UInt64(blocks.count)
             repair.take(blocks)
-            tried = repair.wanted == nil ? [] : tried + [node]
+            if repair.wanted == nil { fetch.reset() } else { fetch.skipAsked() }
             requestBlocks()
         }
     }

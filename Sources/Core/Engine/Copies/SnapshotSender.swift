@@ -130,7 +130,7 @@ final class SnapshotSender: NodePart {
             current.offset += UInt64(piece.count)
         }
         guard let piece, current.offset < section.length || current.checksum == section.checksum else {
-            replicas.log.distrustCheckpoint(section, ops: &context.effects.disk, events: &replicas.logEvents.waiting)
+            replicas.log.distrustCheckpoint(section, ops: &context.effects.disk, events: &replicas.logEvents)
             return drop("its checkpoint is damaged")
         }
         let head = SnapshotChunk(

@@ -22,12 +22,12 @@ final class Peer {
     /// Messages with entries. Each gets its own frame.
     private var large: [RaftMessage] = []
     private(set) var notice: NodeNotice?
-    /// From its latest notice that had one, also of an earlier connection.
+    /// The last mark that the peer has sent, also on an earlier connection.
     private(set) var mark = DiskMark.blank
     private(set) var silence = PeerSilence()
     private(set) var roundTrip = RoundTrip()
 
-    /// Its latest report on this connection.
+    /// The peer's latest report on this connection.
     var report: NodeReport?
     /// The newest map that it has, or that this node has sent it on this connection.
     var mapNumber: UInt64 = 0

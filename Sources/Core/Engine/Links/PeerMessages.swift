@@ -67,15 +67,15 @@ struct NodeNotice: WireStruct, Equatable {
     var links: [NodeID] = []
     /// The accounts that the sender keeps sending to the receiver: see `Redirects`.
     var redirected: [ParticipantID] = []
-    /// The shards whose replicas on the sender are not whole.
+    /// The shards whose replicas on the sender lack sorted runs.
     var lackingRuns: [ShardID] = []
-    /// The sender's own, and the last one that it has heard from the receiver.
+    /// The sender's own mark, and the last mark that it has heard from the receiver.
     var mark = DiskMark.blank
     var receiverMark = DiskMark.blank
     /// For each replica of the sender, in the order of the shards.
     var claims: [HistoryClaim] = []
     var disputes: [Dispute] = []
-    /// Those of the sender's halted replicas.
+    /// The forks of the sender's halted replicas.
     var forks: [ClusterMap.Fork] = []
 
     static let blank = NodeNotice(

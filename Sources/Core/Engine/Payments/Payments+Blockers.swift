@@ -11,7 +11,7 @@ extension Payments {
     /// In microseconds. A change of the leader alone can put ledger time ahead by twice `Limits.clockTolerance`.
     private static let aheadTolerance: UInt64 = 2_000_000
 
-    /// Empty if nothing does, or if this node does not lead the group. O(participants + reservations).
+    /// What blocks a group; empty if this node does not lead it. O(participants + reservations).
     func blockers(of shard: ShardID) -> [Blocker] {
         guard let group = replicas.groups[shard], group.isReady else { return [] }
         // Everything else is only a consequence.

@@ -14,7 +14,7 @@ extension Placement {
         return Census(map: context.newestMap, reports: reports, dead: deadNodes)
     }
 
-    /// Only the directory's leader names any. A new leader starts the clock again.
+    /// The nodes that have been away too long. Only the directory's leader names any, and a new leader counts anew.
     var deadNodes: [NodeID] {
         guard let group = replicas.groups[.directory], group.isReady, let since = group.leaderSince else { return [] }
         return links.peers.filter { now - max($0.aliveAt, since) >= context.map.deadAfter }.map(\.node)

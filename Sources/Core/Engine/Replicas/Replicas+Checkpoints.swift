@@ -79,7 +79,7 @@ extension Replicas {
             let sent = snapshot?.shard == shard ? snapshot?.index : nil
             return (shard: shard, from: groups[shard].map { firstNeeded($0, snapshot: sent) })
         }
-        log.expire(retained: retained, ops: &context.effects.disk, events: &logEvents.waiting)
+        log.expire(retained: retained, ops: &context.effects.disk, events: &logEvents)
     }
 
     /// The entries that opened the kept days. The log stays from the first one on, because somebody may query its

@@ -5,14 +5,18 @@ import SuanpanWire
 
 /// Reads from the log, and handles its events: the end of its replay, durability, damage, a full disk.
 extension Replicas {
-    /// Handles events until no event is left. Handling an event may create new events: for example, the log responds at
-    /// once if the requested entries are in memory.
-    func drainLogEvents() {
-        while !logEvents.isEmpty {
-            let events = logEvents.take()
-            for event in events { handle(event) }
-            logEvents.reuse(events)
+    /// Handles the next event of the log. Returns `false` if none is left. Handling an event may create new events: for
+    /// example, the log responds at once if the requested entries are in memory.
+    func handleLogEvent() -> Bool {
+        guard !logEvents.isEmpty else { return false }
+        let event = logEvents[handledLogEvents]
+        handledLogEvents += 1
+        if handledLogEvents == logEvents.count {
+            logEvents.removeAll(keepingCapacity: true)
+            handledLogEvents = 0
         }
+        handle(event)
+        return true
     }
 
     private func handle(_ event: LogEvent) {
@@ -64,7 +68,7 @@ extension Replicas {
         let pass = scrubber.progress.begun
         while scrubber.isDue(now) {
             scrubber.step(
-                &log, now: now, random: &context.random, ops: &context.effects.disk, events: &logEvents.waiting)
+                &log, now: now, random: &context.random, ops: &context.effects.disk, events: &logEvents)
         }
         if scrubber.progress.begun > pass { raise(.scrubBegan) }
     }
@@ -83,7 +87,7 @@ extension Replicas {
         let token = expectEntries(then)
         log.read(
             shard: shard, from: from, maxBytes: maxBytes, token: token, ops: &context.effects.disk,
-            events: &logEvents.waiting)
+            events: &logEvents)
     }
 
     /// Reads entries, beginning with the one that has the record with this ordinal.
@@ -91,7 +95,7 @@ extension Replicas {
         let token = expectEntries(then)
         log.read(
             shard: shard, from: from, maxBytes: maxBytes, token: token, ops: &context.effects.disk,
-            events: &logEvents.waiting)
+            events: &logEvents)
     }
 
     /// Reads the first of these records, as many as are in one entry. `then` gets them, or none and the reason.
@@ -103,13 +107,13 @@ extension Replicas {
             if case .readFailed(_, let failure) = event { then([], failure) }
         }
         log.readRecords(
-            shard: shard, ordinals: ordinals, token: token, ops: &context.effects.disk, events: &logEvents.waiting)
+            shard: shard, ordinals: ordinals, token: token, ops: &context.effects.disk, events: &logEvents)
     }
 
     /// Opens a checkpoint for reading. `then` gets `nil` if no checkpoint is usable.
     func openCheckpoint(of shard: ShardID, at index: LogIndex, then: @escaping (OpenCheckpoint?) -> Void) {
         checkpointReaders[shard] = then
-        log.openCheckpoint(shard: shard, at: index, ops: &context.effects.disk, events: &logEvents.waiting)
+        log.openCheckpoint(shard: shard, at: index, ops: &context.effects.disk, events: &logEvents)
     }
 
     /// Reads bytes of an open checkpoint. `then` gets `nil` if the disk does not return them.

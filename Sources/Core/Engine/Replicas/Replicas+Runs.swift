@@ -7,7 +7,7 @@ import SuanpanLogStore
 /// from them.
 struct Horizons {
     private var waiting = Deque<(ordinal: Ordinal, since: MonotonicTime)>()
-    /// The highest one that has waited for `horizonDelay`.
+    /// The highest ordinal that has waited for `horizonDelay`.
     private(set) var due = Ordinal.zero
 
     mutating func note(durable end: Ordinal, now: MonotonicTime, delay: MonotonicTime.Span) {
@@ -16,13 +16,13 @@ struct Horizons {
     }
 }
 
-/// Lets the runs follow the ledgers, and gives them their share of the event loop.
+/// Lets the sorted runs follow the ledgers, and gives them their share of the event loop.
 extension Replicas {
     /// Items that a node sorts into runs in a tick, and for each record that it applies. A slot is sorted five times in
     /// its life. So the runs keep up with any load, and take about half a millisecond at a time otherwise.
     private static let (itemsPerTick, itemsPerRecord) = (16_384, 8)
 
-    /// Call it in every tick, and after the ledger has changed.
+    /// Lets a shard's sorted runs follow its ledger. Call it in every tick, and after the ledger has changed.
     func updateRuns(of shard: ClearingShard) {
         guard !shard.group.lacksState else { return }
         let (group, ledger) = (shard.group, shard.ledger)
@@ -48,7 +48,7 @@ extension Replicas {
         stepRuns()
     }
 
-    /// Goes on with the items that this tick has left. Steps wait for the disk, so a tick alone would be too rare.
+    /// Sorts the items that this tick has left. Steps wait for the disk, so a tick alone would be too rare.
     func stepRuns() {
         guard runWork.items > 0 else { return }
         let reserve = UInt64(context.configuration.logOptions.diskReserveBytes)

@@ -24,7 +24,7 @@ extension Replicas {
         let shards = all.filter { !sleeps($0) }
         loading = shards
         for shard in shards where !shard.checkpoints.isEmpty {
-            log.loadCheckpoint(shard: shard.shard, ops: &context.effects.disk, events: &logEvents.waiting)
+            log.loadCheckpoint(shard: shard.shard, ops: &context.effects.disk, events: &logEvents)
         }
         for shard in shards where shard.checkpoints.isEmpty { open(shard, from: nil) }
         runIfRecovered()

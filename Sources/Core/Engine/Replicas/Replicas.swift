@@ -11,7 +11,7 @@ import SuanpanRaft
 final class Replicas: NodePart {
     let context: NodeContext
     let links: Links
-    var raise: (ReplicaEvent) -> Void = { _ in }
+    private var events = Deque<ReplicaEvent>()
 
     // The groups.
     var groups: GroupTable
@@ -34,7 +34,9 @@ final class Replicas: NodePart {
 
     // The log.
     var log: NodeLog
-    var logEvents = DoubleBuffer<LogEvent>()
+    /// The events of the log, and how many of them are handled.
+    var logEvents: [LogEvent] = []
+    var handledLogEvents = 0
     /// Who gets the result of each read that is in flight, by its token.
     var logReaders: [UInt64: (LogEvent) -> Void] = [:]
     /// Who gets the checkpoint that is being opened, by its shard.
@@ -73,12 +75,19 @@ final class Replicas: NodePart {
         scrubber = Scrubber(runs, period: settings.scrubPeriod, now: context.now)
     }
 
+    // MARK: Events for the owners above
+
+    func raise(_ event: ReplicaEvent) { events.append(event) }
+
+    /// The oldest event that was not taken yet.
+    func takeEvent() -> ReplicaEvent? { events.isEmpty ? nil : events.removeFirst() }
+
     // MARK: Inputs
 
     /// Takes the result of an operation on the log or on the sorted runs.
     func complete(_ completion: DiskCompletion) {
         guard runs.complete(completion) else {
-            return log.complete(completion, ops: &context.effects.disk, events: &logEvents.waiting)
+            return log.complete(completion, ops: &context.effects.disk, events: &logEvents)
         }
         hasRunProgress = true
         if runs.repair != nil { raise(.runRepairAdvanced) }

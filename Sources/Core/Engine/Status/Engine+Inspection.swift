@@ -44,7 +44,7 @@ package struct ResourceInspection: Hashable, Sendable {
 
 // Functions for checks from outside the engine. They change nothing.
 extension Engine {
-    /// Number of groups on this node. Groups appear during recovery, and come and go when replicas move.
+    /// Number of groups on this node. Groups appear during the start, and come and go when replicas move.
     package var inspectedGroups: Int { replicas.groups.all.count }
 
     /// 64 bits that change when the group changes. `position` is the group's position in shard order. O(1), so fast

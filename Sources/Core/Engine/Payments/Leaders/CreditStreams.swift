@@ -9,7 +9,7 @@ import SuanpanLedger
 /// Example: batches 7 and 8 are unconfirmed, and only 7 was sent. A flush closes batch 9. The leader sends 8 and 9, and
 /// `sent` becomes 9. Then the destination's leader dies. When its successor is known, `sent` returns to zero, and 7, 8
 /// and 9 are sent again. The destination had applied 7 and 8 already. It confirms both and applies only 9.
-struct OutgoingStream {
+struct OutgoingProgress {
     /// The highest batch number that was sent to the destination's current leader. Zero means that nothing was sent.
     var sent = BatchNumber.zero
     var lastSent = MonotonicTime(0)
@@ -23,7 +23,7 @@ struct OutgoingStream {
 }
 
 /// What a leader remembers in memory about the credits from one other shard.
-struct IncomingStream {
+struct IncomingProgress {
     /// The position of the stream after the last batch that this leader has accepted, applied or not.
     var staged = CreditCursor.start
     /// The last batch that was applied before this replica became the leader.

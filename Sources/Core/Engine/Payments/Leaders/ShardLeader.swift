@@ -41,8 +41,8 @@ final class ShardLeader: NodePart {
     var isOpenEntryDue = true
     var lastProposal = MonotonicTime(0)
     var lastFlush = MonotonicTime(0)
-    var outgoing: [OutgoingStream]
-    var incoming: [IncomingStream]
+    var outgoing: [OutgoingProgress]
+    var incoming: [IncomingProgress]
     /// The open request to the directory: when it was sent, and the version after which changes are wanted.
     var directoryPull: (sentAt: MonotonicTime, cursor: DirectoryVersion)?
     /// The directory update and the markers that wait for the next entry.
@@ -74,8 +74,8 @@ final class ShardLeader: NodePart {
         ledger = replica.ledger
         sequence = ledger.sequence
         timeouts = TimeoutClock(ledger.lastLedgerTime, appliedAt: replica.appliedAt ?? context.now)
-        outgoing = Array(repeating: OutgoingStream(), count: ledger.shardCount + 1)
-        incoming = Array(repeating: IncomingStream(), count: ledger.shardCount + 1)
+        outgoing = Array(repeating: OutgoingProgress(), count: ledger.shardCount + 1)
+        incoming = Array(repeating: IncomingProgress(), count: ledger.shardCount + 1)
         forgetStaged()
         for source in 1..<incoming.count { incoming[source].inherited = incoming[source].staged.number }
         replica.rules.learning = (now, nil)
@@ -192,9 +192,9 @@ final class ShardLeader: NodePart {
         for source in incoming.indices {
             let applied = ledger.incomingCursor(from: ShardID(UInt16(source)))
             // The previous leader may have failed before it sent the confirmation.
-            incoming[source] = IncomingStream(
+            incoming[source] = IncomingProgress(
                 staged: applied, confirmedSeen: applied.number, owesConfirmation: applied.number.count > 0)
         }
-        for destination in outgoing.indices { outgoing[destination] = OutgoingStream() }
+        for destination in outgoing.indices { outgoing[destination] = OutgoingProgress() }
     }
 }

@@ -15,17 +15,13 @@ import SuanpanWire
 /// This replica's log may lack the record, because a snapshot contains the results but not the records. The record may
 /// also be damaged. Then another replica reads the record from its log, and compares the checksum of the entry.
 final class DuplicateCheck: NodePart {
-    private static let timeout = MonotonicTime.Span.seconds(1)
     /// A request to a peer names at most this many records. So its reply does not delay other messages.
     private static let recordsPerRequest = 512
 
     /// Reads the next originals of a check, as many as are in the same entry.
     private struct Read {
         let check: PendingCheck
-        /// Nodes that can still be tried, or `nil` if no other node was needed yet.
-        var peers: [NodeID]?
-        /// The node that got the request, and when.
-        var pending: (node: NodeID, at: MonotonicTime)?
+        var fetch = PeerFetch(timeout: .seconds(1))
     }
 
     /// The checks that need another read.
@@ -165,31 +161,29 @@ final class DuplicateCheck: NodePart {
     private func requestFromPeer(for read: Read) -> Bool {
         var read = read
         let group = read.check.shard.group
-        var left = read.peers ?? group.memberNodes
-        while let node = left.popLast() {
-            guard group.comparison.trusts(node) else { continue }
-            let token = context.token()
-            read.peers = left
-            read.pending = (node, now)
-            reads[token] = read
-            links.sendFrame(.recordRequest, to: node) {
-                $0.id(group.shard)
-                $0.u64(token)
-                for ordinal in read.check.ordinals.prefix(Self.recordsPerRequest) { $0.id(ordinal) }
-            }
-            return true
+        read.fetch.skipAsked()
+        let nodes = group.memberNodes.filter(group.comparison.trusts)
+        guard let node = read.fetch.ask(among: nodes.reversed(), leader: group.raft.leader?.node, now: now) else {
+            return false
         }
-        return false
+        let token = context.token()
+        reads[token] = read
+        links.sendFrame(.recordRequest, to: node) {
+            $0.id(group.shard)
+            $0.u64(token)
+            for ordinal in read.check.ordinals.prefix(Self.recordsPerRequest) { $0.id(ordinal) }
+        }
+        return true
     }
 
     /// Tries the next replica if a replica does not reply in time.
     func watch() {
         for token in reads.keys.sorted() {
-            guard let read = reads[token], let pending = read.pending, now - pending.at >= Self.timeout else {
+            guard let read = reads[token], let node = read.fetch.asked, !read.fetch.awaitsReply(over: links) else {
                 continue
             }
             reads[token] = nil
-            unreadable(read, "node \(pending.node) does not respond")
+            unreadable(read, "node \(node) does not respond")
         }
     }
 
@@ -197,7 +191,7 @@ final class DuplicateCheck: NodePart {
         let token = try reader.u64()
         var originals: [StoredRecord] = []
         while reader.left > 0 { originals.append(try StoredRecord(decoding: &reader)) }
-        guard reads[token]?.pending?.node == node, let read = reads.removeValue(forKey: token) else { return }
+        guard reads[token]?.fetch.asked == node, let read = reads.removeValue(forKey: token) else { return }
         guard !originals.isEmpty else { return unreadable(read, "no replica has it") }
         RareEvent.recordFetchedFromPeer.happened()
         context.metrics.recordsFetched += UInt64(originals.count)

@@ -35,7 +35,7 @@ struct RunSearch {
 
     var needsDisk: Bool { !wanted.isEmpty }
 
-    /// A `RunFinder`.
+    /// Returns what the sorted runs are known to have for a key, and notes if that needs the disk. See `RunFinder`.
     mutating func find(_ kind: RunKind, _ key: IndexKey, in ordinals: Range<Ordinal>) -> IndexItem? {
         if searchedBelow < ordinals.upperBound {
             let rest = max(ordinals.lowerBound, searchedBelow)..<ordinals.upperBound

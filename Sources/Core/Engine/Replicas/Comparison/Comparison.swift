@@ -10,7 +10,7 @@ struct HistoryClaim: WireStruct, Equatable {
 
         var index = LogIndex.zero
         var term = Term.zero
-        /// That of its payload; `noChecksum` if the log no longer has the entry.
+        /// The checksum of its payload; `noChecksum` if the log no longer has the entry.
         var checksum = noChecksum
 
         static let blank = Entry()

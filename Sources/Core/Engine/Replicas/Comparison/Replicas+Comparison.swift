@@ -10,7 +10,7 @@ import SuanpanRaft
 /// ```
 /// So one against one, neither has a quorum, and the shard waits for the third.
 extension Replicas {
-    /// `nil` while the log looks up the replica's last committed entry for the first time.
+    /// What a replica says of its history; `nil` while the log first looks up its last committed entry.
     func claim(of group: Group) -> HistoryClaim? {
         let index = group.raft.commit
         if group.comparison.committed?.index != index, let term = group.raft.termInPlace(at: index) {

@@ -16,7 +16,7 @@ final class ClearingShard {
     var logged = (end: Ordinal.zero, next: Ordinal.zero, nextAt: LogIndex.zero)
     /// Whether so many runs wait for the disk that the leader takes no new payments. Responses are never held up.
     var areRunsBehind = false
-    /// Whether the memtables alone are so many.
+    /// Whether the memtables that wait for the disk reach that limit by themselves.
     var areMemtablesBehind = false
     /// When this replica has applied its last entry; `nil` = its state is from a checkpoint or a snapshot.
     private(set) var appliedAt: MonotonicTime?

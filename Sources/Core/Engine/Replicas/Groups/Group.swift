@@ -130,7 +130,7 @@ final class Group {
 
     var isReady: Bool { isLeader && readyTerm == raft.term }
 
-    /// Neither wanted nor a member. It waits for a leader's `Removal`.
+    /// Whether the replica is neither wanted nor a member. It waits for a leader's `Removal`.
     var isLeftOver: Bool { !wanted.contains(raft.me.node) && !raft.membership.contains(raft.me) && !isLeader }
 
     func follow(_ nodes: [NodeID]) {
