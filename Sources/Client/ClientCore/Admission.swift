@@ -14,23 +14,23 @@ struct Admission {
 
     /// The window grows until payments take this much longer than they do without a queue.
     private static let target = Span.milliseconds(200)
-    /// The same while payments are shed.
+    /// Replaces `target` while payments are being shed.
     private static let overloadTarget = Span.milliseconds(150)
-    /// The window changes once in this time.
+    /// The interval between two adjustments of the window.
     private static let period = Span.milliseconds(100)
-    /// In records. Each change also adds `gain`, so that senders converge to equal shares.
+    /// Window sizes, in records. Each change also adds `gain`, so that senders converge to equal shares.
     private static let (firstWindow, smallestWindow, gain) = (4_096.0, 384.0, 32.0)
     /// How long a payment may wait in the queue while the shard replies. The backlog of a failover drains in less.
     static let burstWait = Span.milliseconds(400)
-    /// The same until none was shed for a second: a standing queue only adds delay.
+    /// Replaces `burstWait` until no payment has been shed for a second: a standing queue only adds delay.
     private static let overloadWait = Span.milliseconds(100)
 
     var queue = Lane()
     var queuedRequests = 0
-    /// Those that have left the queue, and have not ended.
+    /// The requests that were admitted and have not ended, and the number of their records.
     private var (requests, records) = (0, 0)
     private var window = firstWindow
-    /// The records that have ended in a millisecond. It rises within a second, and falls within ten.
+    /// Smoothed throughput, in records per millisecond. It rises within a second, and falls within ten.
     private var rate = 0.0
     /// The reserved payments that probably still wait for the network, and the leader's last `responseDelay`.
     private var reserved = 0.0
@@ -89,11 +89,11 @@ struct Admission {
         if elapsed > 0 { (reserved, decayedAt) = (elapsed < delay ? reserved * (1 - elapsed / delay) : 0, now) }
         guard now - sample.began >= Self.period, sample.count > 0 else { return }
         replyBase = min(replyBase, sample.least)
-        // This client causes no queue with so little under way. So the disk or the way has become slower.
+        // This client causes no queue with so little under way. So the disk or the network has become slower.
         if window <= Self.smallestWindow { replyBase += (sample.least - replyBase) / 4 }
         var (base, measured) = (replyBase, sample.sum / sample.count)
         if reserved >= 1, case let response = responseDelay.nanoseconds, response > 0 {
-            // A lasting delay beside a prompt leader is that of the banks themselves.
+            // If the leader replies promptly, a lasting response delay comes from the banks, and not from a queue.
             let isPrompt = measured < base + Self.target.nanoseconds / 4
             if isPrompt || response < responseBase { responseBase = (7 * responseBase + response) / 8 }
             (base, measured) = (base + responseBase, measured + response)

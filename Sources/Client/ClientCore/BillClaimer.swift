@@ -35,7 +35,7 @@ package struct BillClaimer: Sendable {
         case refuse(BillRefusal)
     }
 
-    /// A hostile wallet must not keep the others walking for ever.
+    /// The most claims that are tried for one bill, so that a hostile wallet cannot keep others searching for ever.
     package static let maximumClaims = 32
 
     package private(set) var step: Step

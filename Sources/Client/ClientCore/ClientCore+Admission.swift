@@ -4,7 +4,8 @@ import SuanpanWire
 /// Passes new payments through the `Admission` of their shard. Work that is begun never waits there: responses of
 /// banks, cancellations, deposits, withdrawals and calls.
 extension ClientCore {
-    /// So many requests of one shard may always wait. With more, it gets no more slots than stay free for the others.
+    /// A shard may always have this many queued requests. Beyond that, it gets no more slots than stay free for other
+    /// shards.
     private static let certainSlots = 4_096
 
     @inline(__always)

@@ -5,7 +5,7 @@ import SuanpanWire
 struct MapWatch {
     /// No payment and no subscription has this request id.
     static let request = UInt64.max
-    /// A doubt that holds nothing up waits this long. So a failover does not make all clients ask at once.
+    /// The delay of a map request that is not urgent. It keeps all clients from asking at once after a failover.
     static let leisure = MonotonicTime.Span.seconds(1)
 
     var dueAt: MonotonicTime

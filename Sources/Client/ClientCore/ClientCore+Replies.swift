@@ -85,7 +85,7 @@ extension ClientCore {
         foundingDigest = foundingDigest ?? hello.digest
         if epoch > self.epoch {
             self.epoch = epoch
-            // A node that the recovery has given up may still run, and decide payments of a lost history.
+            // A node that the disaster recovery has given up may still run, and decide payments of a lost history.
             for other in connections.indices where [.ready, .draining].contains(connections[other].phase) {
                 drop(other, now, &out)
             }

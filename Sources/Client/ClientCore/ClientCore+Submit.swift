@@ -108,7 +108,8 @@ extension ClientCore {
         let count = slab.batches[index].records.count
         slab.entries[index].count = Int32(count)
         slab.entries[index].bytes = Int32(FrameHeader.size + 8 + count * Instruction.size)
-        // The order within a request may matter, so one with responses and new payments stays whole, and passes.
+        // The order within a request may matter. So a request with both authorisation responses and new payments is not
+        // split, and bypasses admission.
         let isNewWork =
             slab.batches[index].records.contains(where: \.isNewWork)
             && !slab.batches[index].records.contains { $0.act?.isEnd == true }

@@ -8,7 +8,7 @@ extension ClientCore {
         if waitingRequests > 0 || streams.contains(where: { $0.connection == nil && !$0.isOver }) {
             return .milliseconds(1)
         }
-        // `followFeeds` takes a longer pause than `silence` for a stall.
+        // Tick often enough: `followFeeds` treats a pause longer than `silence` as a stall of this program.
         return slab.used > 0
             ? .milliseconds(10) : MonotonicTime.Span(nanoseconds: configuration.silence.nanoseconds * 2 / 3)
     }

@@ -17,7 +17,7 @@ import SuanpanWire
 /// Use it from one thread only. Methods append effects to a `ClientOutput`; `flush` returns the bytes to send. After
 /// the buffers have grown to their working size, only `flush` allocates memory.
 package struct ClientCore {
-    /// With the nodes and placements of the newest map that the client has seen.
+    /// The topology, with the nodes and placements of the newest map that the client has seen.
     package internal(set) var topology: ClusterTopology
     /// The number of that map; 0 = the client still has the topology with which it began.
     package internal(set) var mapNumber: UInt64 = 0
@@ -29,12 +29,12 @@ package struct ClientCore {
     var wheel: TimerWheel
     /// The digest in the first hello of a node. A cluster that was founded again would decide a retry a second time.
     var foundingDigest: TopologyDigest?
-    /// The newest one that the hello of a node had.
+    /// The newest epoch that any node has named in its hello.
     var epoch = Epoch.zero
     var watch: MapWatch
-    /// One for each shard, then one for each node.
+    /// One route for each shard, then one for each node.
     var routes: [Route]
-    /// One for each shard.
+    /// The admission control of each shard.
     var admissions: [Admission]
     /// The lane of (identity, route) is at `route * identityCount + identity`.
     var lanes: [Lane]
@@ -55,7 +55,7 @@ package struct ClientCore {
     var streams: [FeedStream] = []
     /// When `followFeeds` last ran.
     var feedsFollowedAt = MonotonicTime(0)
-    /// When `tick` last ran, and whether it has left silent connections alone.
+    /// When `tick` last ran, and whether it skipped the check for silent connections.
     var tickedAt = MonotonicTime(0)
     var hasSkippedWatch = false
     var random: SeededRandom

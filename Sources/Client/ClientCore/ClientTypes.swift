@@ -28,7 +28,7 @@ package struct ClientConfiguration: Sendable {
     package var silence = Span.milliseconds(150)
     /// A connection that is silent for this long is closed and opened again.
     package var giveUpSilent = Span.seconds(2)
-    /// The same for a connection with subscriptions, on which something arrives every second.
+    /// Like `giveUpSilent`, for a connection with subscriptions, on which something arrives every second.
     package var silentFeed = Span.seconds(3)
     /// A request without a reply is sent again after this time if its shard has another leader by then.
     package var resendAfter = Span.seconds(1)

@@ -4,7 +4,7 @@ import SuanpanWire
 /// Where a subscriber resumes: the first payment of each shard that it has not received.
 ///
 /// As text it is `CLUSTER:NUMBER.NUMBER.…`, with a number for each shard. `now` in place of a number means that only
-/// later payments of the shard are wanted. After a recovery a number is `EPOCH-NUMBER`.
+/// later payments of the shard are wanted. After a disaster recovery a number is `EPOCH-NUMBER`.
 public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     package let cluster: ClusterID
     private var next: [Ordinal]
@@ -103,7 +103,7 @@ package enum FeedEvent: Sendable {
 
 /// One shard of a subscription: its cursor, and the replica that serves it.
 struct FeedStream {
-    /// Contains the cursor.
+    /// The subscription request, which contains the cursor.
     var subscription: Subscribe
     var identity: Int
     var token: UInt64

@@ -3,15 +3,15 @@ import SuanpanWire
 
 enum PendingState: UInt8 {
     case free
-    /// It waits for its `Admission`.
+    /// The request waits for its `Admission`.
     case queued
-    /// It waits in its lane.
+    /// The request waits in its lane.
     case waiting
-    /// It is in flight on `connection`.
+    /// The request is in flight on `connection`.
     case sent
-    /// It got a reply that is not final. It is sent again when its timer fires.
+    /// The request got a reply that is not final. It is sent again when its timer fires.
     case parked
-    /// It is in no list, while one method decides where it goes next.
+    /// The request is in no list, while one method decides where it goes next.
     case held
 }
 
@@ -36,7 +36,7 @@ struct Pending {
     var connection = Pending.none
     /// Number of records.
     var count: Int32 = 1
-    /// The records with which it counts in its `Admission`.
+    /// The number of records that this request counts for in the window of its `Admission`.
     var admitted: Int32 = 0
     /// Its contents are in `PendingSlab.batches`. Otherwise its single record is in `PendingSlab.records`.
     var isBatch = false

@@ -48,9 +48,9 @@ struct Route {
 
 /// What the client knows about one node, from all connections to it.
 struct NodeSigns {
-    /// With the address that the client knew first. It may differ from the map's on purpose, as behind NAT.
+    /// The node, with the address that the client knew first. It may differ from the map's on purpose, as behind NAT.
     var site: TopologyNode
-    /// As the map has it. A connection that fails tries both addresses in turn.
+    /// The node, with the address in the cluster map. A connection that fails tries both addresses in turn.
     var mapped: TopologyNode?
     /// The client's map does not have the node, so the client does not connect to it.
     var isAbsent = true
@@ -68,7 +68,7 @@ struct NodeSigns {
 struct Connection {
     enum Phase: UInt8 {
         case idle
-        /// The owner is opening it.
+        /// The owner is opening the connection.
         case connecting
         /// The client has sent its hello and waits for the node's hello.
         case handshaking

@@ -134,9 +134,9 @@ package final class ClientDriver: NIOScheduledCallbackHandler {
         let due = tickedAt + min(core.tickInterval, owner?.tickInterval ?? .seconds(1))
         if let nextTick, nextTick.due <= due { return }
         nextTick?.timer.cancel()
-        // Without a pause, NIO would not come to its sockets.
+        // Without a pause between ticks, NIO would never poll its sockets.
         let wait = TimeAmount.nanoseconds(Int64(max((due - Clocks.monotonic()).nanoseconds, 200_000)))
-        // It fails only while the event loop ends.
+        // Scheduling fails only while the event loop shuts down.
         nextTick = try? (due, loop.assumeIsolated().scheduleCallback(in: wait, handler: self))
     }
 
@@ -247,8 +247,8 @@ extension ClientDriver: SecureConnectionDelegate {
         case .success(let channel):
             guard !isClosed else { return channel.close(promise: nil) }
             do {
-                // Made only now, because an attempt may try several addresses. The link misses no bytes, because the
-                // client sends first.
+                // The link is made only now, because an attempt may try several addresses. The link misses no bytes,
+                // because the client sends first.
                 try channel.pipeline.syncOperations.addHandler(try link(connection))
             } catch {
                 channel.close(promise: nil)

@@ -39,7 +39,7 @@ public enum ClientError: Error, Hashable, Sendable {
         }
     }
 
-    /// A node that refuses the client's topology has no quarrel with the request.
+    /// A topology mismatch is a fault of the client's configuration, and not of the request.
     init(_ refusal: Refusal) {
         self = refusal.code == .wrongCluster ? .misconfigured(refusal.message) : .refused(refusal)
     }

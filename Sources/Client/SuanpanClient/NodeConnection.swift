@@ -141,7 +141,7 @@ private final class NodeConnection: SecureConnectionDelegate {
         isOpen = false
         if let key = endpoint.key { Self.all.value[key] = nil }
         for number in waiters.keys { finish(number, .failure(error)) }
-        // Not now, because the TLS session may be at work.
+        // Close the link later, because this call may come from inside its TLS session.
         Self.loop.assumeIsolated().execute { [self] in link.take()?.close() }
     }
 

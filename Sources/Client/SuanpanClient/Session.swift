@@ -14,7 +14,7 @@ final class SharedTopology: Sendable {
 /// A `ClientDriver`, and those who wait for its results. It belongs to one event loop.
 final class Session: ClientDriverOwner {
     typealias Bound = NIOLoopBoundBox<Session>
-    /// Is called exactly once.
+    /// Receives the result of a request, exactly once.
     typealias Handler<Value> = @Sendable (Result<Value, ClientError>) -> Void
 
     private enum Waiter {
@@ -61,7 +61,7 @@ final class Session: ClientDriverOwner {
         streams = [:]
     }
 
-    /// Ends a wait. The core goes on with the request until its deadline.
+    /// Ends a wait. The core keeps trying the request until its deadline.
     func cancel(_ token: UInt64) {
         switch waiters.removeValue(forKey: token) {
         case .submit(_, _, let handler): handler(.failure(.outcomeUnknown(.cancelled)))

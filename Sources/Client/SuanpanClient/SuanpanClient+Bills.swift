@@ -13,7 +13,7 @@ extension SuanpanClient {
     /// - Returns: the payment with the claim's deadline. Send exactly this one.
     /// - Throws: `BillRefusal` if the payment has no outcome and must not be sent, or ``ClientError``.
     package func claim(_ bill: Bill, for payment: Instruction, timeout: Duration) async throws -> Instruction {
-        // Its claim would block the bill until that day.
+        // The claim of a payment for a future day would block the bill until that day.
         if payment.id.day > topology.calendar.day(at: Clocks.wall()),
             payment.id.day > (try await payableDay(of: topology.slots.route(payment.id)))
         {

@@ -158,7 +158,7 @@ extension SuanpanClient {
 
     // MARK: - Nodes
 
-    /// One node's view of the cluster; `nil` = that of any node.
+    /// One node's view of the cluster; `nil` = any node may reply.
     package func cluster(node: NodeID? = nil) async throws(ClientError) -> ClusterReply {
         try await send(ClusterRequest(to: node.map { .node($0) } ?? .anyNode))
     }

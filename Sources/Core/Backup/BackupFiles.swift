@@ -4,7 +4,7 @@ import SuanpanWire
 
 /// The directory of a backup (docs/reference/backup.md). The simulator has one in memory.
 package protocol BackupFiles: AnyObject {
-    /// Those of the finished files, in any order.
+    /// The names of the finished files, in any order.
     func names() throws(BackupError) -> [String]
     /// Returns fewer bytes at the end of the file.
     func read(_ name: String, offset: Int, count: Int) throws(BackupError) -> Slab
@@ -46,20 +46,20 @@ package final class MemoryBackupFiles: BackupFiles {
 }
 
 package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The text is that of the operating system.
+    /// A file operation has failed. The text is the operating system's error message.
     case disk(String)
     case noMap
     case damaged(String)
     case otherVersion(String)
     case foreign(String)
     case missing(String, neededBy: String)
-    /// Nothing leads to the entries that begin in this file.
+    /// The backup lacks the shard's entries just before those in this file.
     case gap(ShardID, before: String)
     case unfinished(ShardID)
     /// No replica has replied with the shard's newest entries.
     case unreachable(ShardID)
     case otherFounding(NodeID)
-    /// The node lacks what the backup has, or has something else in its place.
+    /// The node lacks entries of the backup, or has others in their place, as after a start from an old disk image.
     case copiedBack(NodeID)
     /// The node has applied other entries than a restore brings.
     case conflict(ShardID, NodeID)

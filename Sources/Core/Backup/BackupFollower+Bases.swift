@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanLogStore
 import SuanpanWire
 
-/// Fetches checkpoints and runs, and removes the files that no base needs any more.
+/// Fetches checkpoints and sorted runs, and removes the files that no base needs any more.
 ///
 /// ```
 ///   a node offers a base ──▶ its checkpoint ──▶ the runs that the backup lacks ──▶ the base's file
@@ -13,11 +13,11 @@ extension BackupFollower {
         let name: String
         var base: BackupBase
         var checkpoint: [UInt8] = []
-        /// The runs that are not finished, once the checkpoint is.
+        /// The sorted runs that remain to be downloaded; `nil` until the checkpoint is complete.
         var runs: [RunFileCheck]?
     }
 
-    /// Pruning looks at so many log files in a tick.
+    /// The most log files that pruning examines in one tick.
     private static let prunedAtOnce = 256
 
     func nextFile(of track: Track) -> BackupPart? {
@@ -84,7 +84,7 @@ extension BackupFollower {
             }
         }
         guard let download = track.download, download.runs?.isEmpty == true else { return true }
-        // Another process may have pruned a run that no base named.
+        // Another process may have pruned a sorted run that no base named.
         guard try names().isSuperset(of: download.base.runs.map(Name.run)) else { return false }
         try files.write([Slab(download.checkpoint)], as: Name.checkpoint(of: name))
         try files.write([Envelope.bytes(download.base, of: map)], as: name)
@@ -110,7 +110,7 @@ extension BackupFollower {
                 if count > 0 { track.history.start = track.history.pieces[count - 1].end }
                 track.history.pieces.removeFirst(count)
             }
-            // The newest file says where the idle shards are.
+            // Never prune the newest log file: it says where the logs of idle shards end.
             pruning = (first, names.filter { Name.numbers(in: $0, of: "log") != nil }.dropLast())
         }
         for _ in 0..<Self.prunedAtOnce {
@@ -123,7 +123,7 @@ extension BackupFollower {
         }
     }
 
-    /// A base goes before its files, so an interruption leaves no base that lacks one.
+    /// A base is removed before its files, so an interruption leaves no base that lacks one.
     private func removeBases(below kept: [LogIndex], among names: [String], _ map: ClusterMap) throws(BackupError) {
         func isOld(_ name: String, _ kind: String) -> Bool {
             guard let numbers = Name.numbers(in: name, of: kind), numbers.count == 3, numbers[0] < kept.count
@@ -136,7 +136,7 @@ extension BackupFollower {
                 try files.remove(name)
                 continue
             }
-            // Another process may have written it.
+            // Another process may have written this base.
             let base =
                 bases.first { $0.name == name }?.base ?? (try? Envelope<BackupBase>(name, in: files, of: map).head)
             needed.formUnion(base?.runs.map(Name.run) ?? [])

@@ -21,21 +21,21 @@ package final class BackupFollower {
 
     /// What the follower knows about a shard.
     final class Track {
-        /// It includes the pieces that are not written yet.
+        /// The shard's entries in the backup, including the pieces that are not written yet.
         var history: History
         var (entries, files) = (Lane.due, Lane.due)
         /// Counts the replicas that were given up, for entries and for bases.
         var turns = (entries: 0, files: 0)
         /// The nodes that have not helped since the last progress, and those of them that no longer have the entries.
         var misses = (all: 0, expired: 0)
-        /// How many pieces go if the cluster turns out to have lost the last one.
+        /// How many pieces are dropped if the cluster turns out to have lost the last one.
         var stepBack = 1
         /// Whether the history cannot be continued, and must begin anew with a base.
         var isCutOff = false
         var download: Download?
         /// The ledger time at which a node has last offered a base.
         var offeredAt = WallTime.zero
-        /// When the cluster had no more than `history` has, and than the files have.
+        /// When `history` last had all entries of the cluster, and when the written files last had them.
         var currentAt: MonotonicTime?
         var savedAt: MonotonicTime
         var suspicion: BackupError?
@@ -97,7 +97,7 @@ package final class BackupFollower {
         return isSaved ? tracks.map(\.history.end) : nil
     }
 
-    /// Why the backup falls behind. It goes on by itself when the cause is gone.
+    /// Why the backup falls behind. It resumes by itself when the cause is gone.
     package var problem: BackupError? { diskProblem ?? tracks.lazy.compactMap(\.problem).first }
 
     // MARK: Inputs
@@ -215,7 +215,7 @@ package final class BackupFollower {
         if track.files == .resting { track.files = .due }
     }
 
-    /// Goes on with the next node. When all were tried, it waits for the next tick.
+    /// Switches to the next node. When all were tried, it waits for the next tick.
     private func miss(_ track: Track, _ suspicion: BackupError?) {
         track.turns.entries += 1
         track.misses.all += 1

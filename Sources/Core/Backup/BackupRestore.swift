@@ -3,7 +3,8 @@ import SuanpanGrowth
 import SuanpanLogStore
 import SuanpanWire
 
-/// The step `.restore` of a `Recovery`: gives one replica what a backup has more. The node says what it wants next.
+/// The step `.restore` of a `Recovery`: gives one replica the data of a backup that it lacks. The node says what it
+/// wants next.
 ///
 /// ```
 ///   checkpoint, if the replica is behind it ──▶ entries ──▶ older entries of the kept days ──▶ runs ──▶ done
@@ -20,7 +21,7 @@ package struct BackupRestore {
     private static let patience = 120
 
     package private(set) var step: Step
-    /// How far the replica has got.
+    /// The last entry that the replica has applied.
     package private(set) var applied = LogIndex.zero
     private let store: Store
     private let history: History
@@ -32,7 +33,7 @@ package struct BackupRestore {
     /// How often the node has begun each file. It begins anew when it could not write.
     private var beginnings: [BackupPart: Int] = [:]
 
-    /// - Parameter epoch: that of the recovery's plan.
+    /// - Parameter epoch: the epoch of the disaster recovery's plan.
     package init(_ source: Recovery.Source, epoch: Epoch, from backup: VerifiedBackup) {
         (store, cluster) = (backup.store, backup.content.map.topology.cluster)
         history = store.history(of: source.shard)!

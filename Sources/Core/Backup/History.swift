@@ -9,7 +9,7 @@ package struct Piece: WireStruct {
     var end: LogEnd
     var length: UInt32 = 0
     var checksum: UInt32 = 0
-    /// Where its bytes are. These two are not written.
+    /// The file and the offset of the piece's bytes. These two fields are not encoded.
     var file = ""
     var offset = 0
 
@@ -45,7 +45,7 @@ package struct Piece: WireStruct {
         return entries
     }
 
-    /// Calls `body` with the mark, the kind and the payload of each entry, and returns the last mark.
+    /// Calls `body` with the log position, the kind and the payload of each entry, and returns the last position.
     @discardableResult
     static func scan(
         _ bytes: Slab, after before: LogEnd, term: Term,
@@ -79,8 +79,8 @@ struct Pieces: WireStruct {
 }
 
 extension LogEnd {
-    /// Whether two marks of one index can name the same entry. A cluster that was copied back uses terms twice, but not
-    /// ledger times.
+    /// Whether two log positions with the same index can name the same entry. A cluster that was started from old disk
+    /// images uses terms twice, but not ledger times.
     func agrees(with other: LogEnd) -> Bool {
         (term == other.term || min(term, other.term) == .zero)
             && (ledgerTime == other.ledgerTime || min(ledgerTime, other.ledgerTime) == .zero)
@@ -106,9 +106,9 @@ struct History {
         return index == start.index ? start.term : pieces[position(of: index)].end.term
     }
 
-    /// The bases that count, the highest checkpoint first.
+    /// The bases from which this history can be restored, the highest checkpoint first.
     ///
-    /// - Parameter isHopeful: includes those that may count when the history has grown.
+    /// - Parameter isHopeful: includes those that may become usable when the history has grown.
     func bases(among all: [StoredBase], isHopeful: Bool = false) -> [StoredBase] {
         let counting = all.filter { _, base in
             guard base.through.shard == shard, start.index < base.first else { return false }
@@ -121,7 +121,7 @@ struct History {
 }
 
 extension History {
-    /// A history without entries that goes on after `index`.
+    /// An empty history whose first entry will follow `index`.
     init(of shard: ShardID, after index: LogIndex = .zero) {
         start = LogEnd(shard, index: index, term: .zero, ledgerTime: .zero)
     }

@@ -4,11 +4,12 @@ import SuanpanWire
 
 /// From where a shard can be restored (docs/reference/backup.md).
 package struct BackupBase: WireStruct, Hashable {
-    /// So many runs fit in a frame beside the largest entry. They are the ids of a month at 50,000 payments a second.
+    /// So many sorted runs fit in a frame beside the largest entry. They are the ids of a month at 50,000 payments a
+    /// second.
     package static let maximumRuns = 2_000
 
-    /// What the node had applied when it named the runs. Older runs had expired by then, so a restore must get this
-    /// far.
+    /// What the node had applied when it named the sorted runs. Older runs had expired by then, so a restore must get
+    /// this far.
     package var through: LogEnd
     /// 0 = the log is there from its beginning.
     package var checkpoint: LogIndex
@@ -34,7 +35,7 @@ package struct BackupBase: WireStruct, Hashable {
 
 /// What a backup wants from a node, or a node from a restore.
 package enum BackupPart: WireValue, Hashable {
-    /// The bytes of a checkpoint or a run in one frame.
+    /// The bytes of a checkpoint or a sorted run in one frame.
     package static let chunkBytes = 1 << 20
 
     case base
@@ -114,7 +115,7 @@ package struct BackupRequest: Request, Hashable {
 
     package var node: NodeID
     package var shard: ShardID
-    /// That of the backup's map; 0 = it has none.
+    /// The number of the backup's cluster map; 0 = it has none.
     package var mapNumber: UInt64
     package var part: BackupPart
 
@@ -145,7 +146,7 @@ package struct BackupReply: ClientMessage {
     package var isCurrent = false
     /// For entries: the one before them. Its term is 0 if the replica does not know it.
     package var previous = LogEnd.blank
-    /// That of all the entries.
+    /// The term that all entries in this reply share.
     package var term = Term.zero
     /// The node's map if that is newer than the backup's. Otherwise the part, as the files have it; none = the node
     /// does not have it.
@@ -166,21 +167,22 @@ package struct BackupReply: ClientMessage {
     }
 }
 
-/// Gives a replica that waits for its recovery a part of a backup. `.base` has no bytes, and may come at any time.
+/// Gives a replica that waits for its disaster recovery a part of a backup. `.base` has no bytes, and may come at any
+/// time.
 package struct RestoreRequest: Request {
     package typealias Reply = RestoreReply
     package static let frameType = FrameType.restore
 
     package var node: NodeID
-    /// That of the recovery.
+    /// The epoch that the disaster recovery begins.
     package var epoch: Epoch
     /// Where the backup ends.
     package var end: LogEnd
     package var base: BackupBase
     package var part = BackupPart.base
-    /// That of all the entries.
+    /// The term that all entries in this request share.
     package var term = Term.zero
-    /// Entries and runs are as in the files. A checkpoint comes in `SnapshotChunk`s.
+    /// Entries and sorted runs are as in the files. A checkpoint comes in `SnapshotChunk`s.
     package var bytes = Slab.empty
 
     package init(to node: NodeID, epoch: Epoch, end: LogEnd, base: BackupBase) {
@@ -203,14 +205,14 @@ package struct RestoreRequest: Request {
     }
 }
 
-/// It comes when the replica wants more, and at the latest after a second.
+/// The reply to a `RestoreRequest`. It comes when the replica wants more, and at the latest after a second.
 package struct RestoreReply: ClientMessage, Hashable {
     package static let frameType = FrameType.restoreReply
 
     package var applied: LogEnd
     /// Whether the replica has everything, durably.
     package var isDone: Bool
-    /// `.base` = nothing yet.
+    /// The part that the replica wants next; `.base` = nothing yet.
     package var wanted: BackupPart
 
     package init(applied: LogEnd, isDone: Bool = false, wanted: BackupPart = .base) {

@@ -9,15 +9,15 @@ import SuanpanWire
 /// What the heads of a backup's files say (docs/reference/backup.md). It needs about 300 bytes for each piece.
 struct Store {
     let files: any BackupFiles
-    /// The newest one.
+    /// The newest cluster map in the backup.
     private(set) var map: ClusterMap?
-    /// Those whose files are there.
+    /// The bases whose checkpoint and sorted runs are all present.
     private(set) var bases: [StoredBase] = []
     /// The files that were left out, and why.
     private(set) var problems: [BackupError] = []
     private(set) var lastNumber: UInt64 = 0
     private var histories: [ShardID: History] = [:]
-    /// The first file that goes on from the start of each history.
+    /// For each shard, the first log file that continues from the start of its history. An error about a gap names it.
     private var firstFiles: [ShardID: String] = [:]
 
     /// - Parameter cluster: the one that the files must belong to; `nil` = that of the newest map.
@@ -50,7 +50,7 @@ struct Store {
     private mutating func readLogs(_ names: [String]) {
         var tips: [ShardID: Piece] = [:]
         var pieces: [LogEnd: Piece] = [:]
-        /// The first file that names a mark for which it knows no piece.
+        /// For each log position at which no earlier piece ends, the first file with a piece that begins there.
         var claims: [LogEnd: String] = [:]
         for name in names {
             guard let number = Name.numbers(in: name, of: "log")?[0] else { continue }
@@ -107,7 +107,7 @@ package struct VerifiedBackup {
 
     package struct Shard: Hashable, Sendable {
         package let end: LogEnd
-        /// A restore begins with it; 0 = with the first entry.
+        /// The checkpoint with which a restore begins; 0 = it begins with the first entry.
         package let checkpoint: LogIndex
         package var entries = 0
         package var records = 0
@@ -115,11 +115,11 @@ package struct VerifiedBackup {
     }
 
     let store: Store
-    /// The newest one, with the highest incarnations that any log names.
+    /// The newest cluster map, with the highest incarnations that any log names.
     private var map: ClusterMap
     package private(set) var shards: [Shard] = []
     private var problems: [BackupError]
-    /// The runs that were checked, with the digest at their start.
+    /// The sorted runs that were checked, with the digest at their start.
     private var runs: [RunName: UInt64] = [:]
 
     package var content: Recovery.Backup { Recovery.Backup(map: map, ends: shards.map(\.end)) }
@@ -161,7 +161,7 @@ package struct VerifiedBackup {
         shards.append(shard)
     }
 
-    /// A node stops for good at an entry that does not continue its log. So none may reach it.
+    /// Rejects entries that are malformed or out of sequence: applying one would crash the restored node.
     private mutating func check(_ piece: Piece, of shard: inout Shard, next: inout Ordinal?) throws(BackupError) {
         var ordinal = next.take()
         let bytes = try store.bytes(of: piece)
@@ -184,7 +184,7 @@ package struct VerifiedBackup {
         shard.bytes += bytes.count
     }
 
-    /// The digests lead from the checkpoint's memtables down through all runs.
+    /// Checks a base: an unbroken chain of digests must lead from the checkpoint's memtables through all sorted runs.
     private mutating func check(_ stored: StoredBase, in history: History) throws(BackupError) {
         let checkpoint = try store.checkpoint(of: stored, cluster: map.topology.cluster)
         note(checkpoint.info.membership)

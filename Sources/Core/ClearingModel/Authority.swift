@@ -5,7 +5,7 @@ public enum CertificateHolder: Hashable, Sendable, CustomStringConvertible {
     case participant(ParticipantID)
     case `operator`(String)
     case regulator(String)
-    /// The only one who may read the logs. They have the cluster's secret.
+    /// The only role that may read the logs, which contain the cluster's secret.
     case backup(String)
 
     public var description: String {

@@ -9,13 +9,13 @@ public struct ClusterMap: Hashable, Sendable {
     /// A disk that has entered the present epoch, or may still do so.
     public struct Survivor: Hashable, Sendable {
         public var replica: ReplicaID
-        /// The epoch that it had at the recovery. An older image of it is no survivor.
+        /// The epoch that the disk had at the disaster recovery. An older image of it is no survivor.
         public var since: Epoch
 
         public init(_ replica: ReplicaID, since: Epoch) { (self.replica, self.since) = (replica, since) }
     }
 
-    /// A shard had lost its quorum, and went on from one replica.
+    /// A shard had lost its quorum, and was continued from one replica.
     public struct Loss: Hashable, Sendable {
         public var shard: ShardID
         public var epoch: Epoch
@@ -53,9 +53,10 @@ public struct ClusterMap: Hashable, Sendable {
     public var founding: UInt64
     /// How many changes operators have made. An edit names it, so the second of two operators is refused.
     public var edits: UInt64 = 0
-    /// Its nodes and placements change. The rest never does.
+    /// Only the nodes and placements of the topology ever change.
     public var topology: ClusterTopology
-    /// They give each shard its first members, and the directory its room for participants.
+    /// The placements at the founding. They give each shard its first members, and the directory its room for
+    /// participants.
     public var firstPlacements: [Placement]
     /// The last incarnation that each node was given, in ascending order. Dropped nodes stay here.
     public var incarnations: [ReplicaID]
@@ -65,12 +66,12 @@ public struct ClusterMap: Hashable, Sendable {
     public var deadAfterSeconds = usualDeadAfterSeconds
     /// An operator has requested a rebalance, and it is not finished.
     public var wantsRebalance = false
-    /// The random number of the recovery that began this epoch; 0 in epoch 0.
+    /// The random number of the disaster recovery that began this epoch; 0 in epoch 0.
     public var recovery: UInt64 = 0
     public var survivors: [Survivor] = []
-    /// Of all epochs, oldest first.
+    /// The losses of all epochs, oldest first.
     public var losses: [Loss] = []
-    /// Those of this epoch. While there is one, no window is settled.
+    /// The forks of this epoch. While there is one, no window is settled.
     public var forks: [Fork] = []
 
     /// The first map of a cluster.
@@ -123,6 +124,6 @@ public struct ClusterMap: Hashable, Sendable {
 }
 
 extension Incarnation {
-    /// That of a node's first disk.
+    /// The incarnation of a node's first disk.
     public static let first = Incarnation(1)
 }

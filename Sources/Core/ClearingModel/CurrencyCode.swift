@@ -4,7 +4,7 @@
 public struct CurrencyCode: Hashable, Sendable {
     public let letters: String
     public let number: UInt16
-    /// 2 for a currency with cents.
+    /// The number of decimal places: 2 for a currency with cents.
     public let places: Int
 
     /// `nil` if no currency has this number.

@@ -1,5 +1,5 @@
-// After a rejection, `Outcome.row` says what the payer can do. This file says who must act, and until when the
-// purchase can go on.
+// After a rejection, `Outcome.row` says what the payer can do. This file says who must act, and until when the purchase
+// can be resumed.
 
 extension Outcome {
     /// A party that can remove the cause of a rejection.

@@ -52,7 +52,7 @@ public struct AuthorisingSide: RawRepresentable, Hashable, Sendable {
 /// The properties are those of a plain payment. Other products use some of their bytes for fields of their own: make
 /// such a record with its constructor, and read it through ``product``.
 public struct Instruction: Hashable, Sendable {
-    /// In bytes.
+    /// The size of a record in bytes.
     @inlinable public static var size: Int { 128 }
 
     // The stored properties are naturally aligned, so the layout in memory *is* the format. `InstructionLayoutTests`
@@ -60,7 +60,7 @@ public struct Instruction: Hashable, Sendable {
 
     /// The idempotency key. It names the debtor and the instructing participant.
     public var id: TransactionID
-    /// `none` in a plain payment.
+    /// The id of a related payment, such as the original of a refund; `none` in a plain payment.
     @usableFromInline package var relatedID = TransactionID.none
     /// In minor units of ``currency``.
     public var amount: UInt64

@@ -13,13 +13,13 @@ public enum Limits {
     public static let connectionWindowBytes = 8 << 20
     /// Undecided requests of one connection.
     public static let connectionWindowRequests = 65_536
-    /// Bytes that all clients of a node together may keep in its memory: requests that have not arrived whole, bytes
+    /// Bytes that all clients of a node together may keep in its memory: requests that have only partly arrived, bytes
     /// that wait to be processed, and unread replies.
     public static let clientMemoryBytes = 256 << 20
     /// Bytes of cluster descriptions and directory pages that one connection gets in one loop iteration. Such replies
     /// are large, and their requests small. Further requests get `overloaded`.
     public static let largeReplyBytes = 64 << 10
-    /// A client's frame must arrive whole within this time.
+    /// A client's frame must arrive completely within this time.
     public static let frameTime = MonotonicTime.Span.seconds(30)
     /// Connections that only operators may use on a node.
     public static let operatorConnections = 16
@@ -61,7 +61,8 @@ public enum Limits {
     /// Old records that a node looks at for subscribers in a tick. It adds twice as many as it has applied meanwhile,
     /// up to `feedExtraRecords`, so that a subscriber gains on any load.
     public static let feedRecords = maximumRecords
-    /// The same on a busy node, for subscribers that miss more than `feedShortGap` records. It takes 0.2 ms.
+    /// Replaces `feedRecords` on a busy node, for subscribers that miss more than `feedShortGap` records. It takes 0.2
+    /// ms.
     public static let feedBusyRecords = 512
     public static let feedShortGap: UInt64 = 262_144
     public static let feedExtraRecords = 2 * maximumRecords
@@ -83,12 +84,12 @@ public enum Limits {
     public static let maximumPermissions = 200_000
     /// Accounts that are blocked at the same time. All of them are in each checkpoint of every shard, with 13 bytes.
     public static let maximumBlocks = 100_000
-    /// All of them are in each checkpoint of the directory, with up to 165 bytes.
+    /// Merchants in the directory. All of them are in each checkpoint of the directory, with up to 165 bytes.
     public static let maximumMerchants = 100_000
     /// Bytes of a merchant's name and of its city, in UTF-8.
     public static let merchantName = 60
     public static let merchantCity = 30
-    /// The same in ASCII, as fields 59 and 60 of a QR code have them.
+    /// Bytes of a merchant's name and of its city in ASCII, as fields 59 and 60 of a QR code have them.
     public static let merchantLatinName = 25
     public static let merchantLatinCity = 15
     /// Unicode scalars of a participant's name.
@@ -102,7 +103,7 @@ public enum Limits {
     // Windows
     /// The open window and those that wait for their settlement. With so many, no further cut-off is possible.
     public static let unsettledWindows = 56
-    /// The settlement after a loss needs cut-offs of its own, so it may go on up to here.
+    /// The higher limit of unsettled windows after a loss, whose settlement needs cut-offs of its own.
     public static let windowsAfterLoss = 64
     /// Each shard keeps the reports of so many closed windows.
     public static let keptReports = 128
@@ -167,33 +168,35 @@ public enum Limits {
     public static let maximumUnsyncedBytes = 64 << 20
     /// Bytes of entries that a shard applies between two checkpoints.
     public static let checkpointIntervalBytes = 128 << 20
-    /// Bytes of old entries, runs and snapshots that a busy node copies from its peers in a second. An idle node copies
-    /// four times as many, and one whose log syncs are slow half as many.
+    /// Bytes of old entries, sorted runs and snapshots that a busy node copies from its peers in a second. An idle node
+    /// copies four times as many, and one whose log syncs are slow half as many.
     public static let copyBytesPerSecond: UInt64 = 50 << 20
     /// A node is busy when it applies more records a second than this.
     public static let busyRecords: UInt64 = 5_000
     /// A node with fewer free bytes than this on its disk accepts no new work.
     public static let diskReserveBytes = 1 << 30
 
-    // Runs (docs/internals/decisions/0034-runs.md)
+    // Sorted runs (docs/internals/decisions/0034-runs.md)
     /// Ordinals in a memtable, and in a run of the lowest level.
     public static let runRecords = 1 << 18
-    /// So many runs merge into one of the next level. The runs of the top level have 2²⁷ ordinals, and never merge.
+    /// So many sorted runs merge into one of the next level. The runs of the top level have 2²⁷ ordinals, and never
+    /// merge.
     public static let runFanIn = 8
     public static let runLevels = 4
-    /// Bits for each key in the Bloom filter of a run. About one in 4,000 absent keys then needs a read.
+    /// Bits for each key in the Bloom filter of a sorted run. About one in 4,000 absent keys then needs a read.
     public static let filterBits = 20
     /// Cells of ceilings for each open day.
     public static let ceilings = 8_192
-    /// A leader raises the horizon this long after its run is durable. By then its followers have theirs too.
+    /// A leader raises the horizon this long after its sorted run is durable. By then its followers have theirs too.
     public static let horizonDelay = MonotonicTime.Span.seconds(1)
-    /// With so many runs of one level that wait to be merged, a leader takes no new payments.
+    /// With so many sorted runs of one level that wait to be merged, a leader takes no new payments.
     public static let runBacklog = 64
-    /// A memtable that waits for the disk counts as so many runs. It takes about 15 MB, and 4 MB of every checkpoint.
+    /// A memtable that waits for the disk counts as so many sorted runs. It takes about 15 MB, and 4 MB of every
+    /// checkpoint.
     public static let memtableWeight = 8
-    /// Pages of runs that a node reads at the same time.
+    /// Pages of sorted runs that a node reads at the same time.
     public static let pageReads = 64
-    /// A node reads all its entries, checkpoints and runs once in this time, to find damage.
+    /// A node reads all its entries, checkpoints and sorted runs once in this time, to find damage.
     public static let scrubPeriod = MonotonicTime.Span.seconds(7 * 86_400)
 
     // Credits and business days

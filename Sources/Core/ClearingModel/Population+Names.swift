@@ -10,7 +10,7 @@ extension Population {
             account: 9_001 + UInt64(index), category: shop.category, name: shop.name, city: shop.city)
     }
 
-    /// No two have the same name or BIC.
+    /// A profile for each participant. No two have the same name or BIC.
     public var profiles: [ParticipantProfile] {
         participants.map { one in
             let (word, round) = Self.word(for: one.id)

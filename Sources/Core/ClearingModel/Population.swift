@@ -73,7 +73,7 @@ public struct Population: Hashable, Sendable {
         let payers = debits.map { id, share, kind in
             Participant(id: id, kind: kind, currency: currency, netDebitCap: netDebitCap(caps, kind, share: share))
         }
-        // It moves money between the participants and the central bank, and makes no payments.
+        // The settlement agent moves money between the participants and the central bank, and makes no payments.
         let agent = Participant(
             id: ParticipantID(UInt32(count)), kind: .settlementAgent, currency: currency, netDebitCap: 0)
         return Population(

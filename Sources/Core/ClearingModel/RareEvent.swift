@@ -13,7 +13,7 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case steppedDownWithoutQuorum
     /// A leader could not hand over its leadership in time.
     case transferFailed
-    /// A leader of a later term ended the recovery of a replica that may have lost its vote.
+    /// A leader of a later term sent a recovery grant to a replica that may have lost its vote.
     case voteFenceLifted
     /// A leader stepped down because its log thread was stuck for too long.
     case steppedDownForDisk
@@ -30,11 +30,11 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     /// A replica removed a configuration entry that was not committed.
     case membershipTruncated
     // Log
-    /// The last write to the log was incomplete, and recovery removed it.
+    /// The last write to the log was incomplete, and log replay removed it.
     case tornTailCut
-    /// After the torn record there was a complete one. Recovery removed both.
+    /// After the torn log record there was a complete one. Log replay removed both.
     case tornTailWithLaterRecord
-    /// A write batch's header was lost, but recovery found the batch's records.
+    /// A write batch's header was lost, but log replay found the batch's log records.
     case recordsSalvaged
     /// Damage may cover a shard's hard state, so the replica does not vote.
     case voteFenced
@@ -64,7 +64,7 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case replicaMoved
     /// A node has deleted the state of a replica that is no member any more.
     case replicaRemoved
-    /// A removed replica has gone on with its log, because the map wants it again.
+    /// A removed replica has resumed its log, because the map wants it again.
     case removedReplicaReturned
     /// A node on an empty disk has got an incarnation.
     case nodeAdmitted
@@ -76,7 +76,7 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case recordFetchedFromPeer
     /// A credit batch arrived again after it had been applied, and was confirmed again.
     case creditBatchRepeated
-    /// The same, after both the source and the destination shard had changed their leader.
+    /// A credit batch arrived again after both the source and the destination shard had changed their leader.
     case creditBatchRepeatedAfterFailovers
     /// The maximum number of credit batches is unconfirmed, so further credits wait in the open batch.
     case creditWindowFull
@@ -84,18 +84,18 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     /// Undecided requests were refused because the node lost the leadership.
     case refusedInDoubt
     case diskFullRefused
-    // Runs
+    // Sorted runs
     case runsMerged
-    /// A run could not be written, for example because the disk is full.
+    /// A sorted run could not be written, for example because the disk is full.
     case runNotWritten
     case runDamaged
-    /// A replica has copied a missing run, or the damaged blocks of one, from a peer.
+    /// A replica has copied a missing sorted run, or the damaged blocks of one, from a peer.
     case runFetched
-    /// A run was merged or expired while one of its pages was being read.
+    /// A sorted run was merged or expired while one of its pages was being read.
     case runRetiredDuringRead
     /// The key of a look-up is in a later page than its home page.
     case pageSpilled
-    /// A request was refused because a run is missing or damaged.
+    /// A request was refused because a sorted run is missing or damaged.
     case runUnavailable
     /// The horizon rose while a request waited for a page.
     case horizonPassedLookUp
@@ -136,7 +136,7 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     /// A subscriber may have missed a payment, because the payment's day is no longer kept.
     case cursorExpired
     // Losses, as the simulator sees them
-    /// A recovery has lost committed entries of a clearing shard, or of the directory.
+    /// A disaster recovery has lost committed entries of a clearing shard, or of the directory.
     case shardEntriesLost, directoryEntriesLost
     /// The chosen log had other entries in their place, which had never been committed.
     case lostEntriesReplaced

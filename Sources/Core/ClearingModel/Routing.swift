@@ -3,7 +3,7 @@
 /// Only `route` decides which shard gets a transaction. Today all transactions of a participant go to one shard. A
 /// later version may split the largest participants over several shards, so other code must not assume one shard.
 public struct SlotMap: Hashable, Sendable {
-    /// This number never changes.
+    /// The number of slots, which never changes.
     public static let slotCount = 4096
 
     /// The shard of each slot.

@@ -1,4 +1,4 @@
-/// What a run contains.
+/// What a sorted run contains.
 public enum RunKind: UInt8, CaseIterable, Sendable {
     /// The final slots of the transaction index.
     case ids = 1

@@ -1,12 +1,12 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-/// Names a run. Its bytes follow from the log alone, so runs of one name are equal on all replicas.
+/// Names a sorted run. Its bytes follow from the log alone, so runs of one name are equal on all replicas.
 package struct RunName: Hashable, Sendable {
     package var kind: RunKind
     package var shard: ShardID
     package var ordinals: Range<Ordinal>
-    /// The digest of the index at the end of the run. An unsafe recovery can give ordinals again, but not this.
+    /// The digest of the index at the end of the sorted run. An unsafe recovery can give ordinals again, but not this.
     package var digest: UInt64
 
     package init(_ kind: RunKind, _ shard: ShardID, _ ordinals: Range<Ordinal>, digest: UInt64) {

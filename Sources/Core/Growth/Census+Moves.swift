@@ -14,9 +14,9 @@ package struct Move: Hashable, Sendable {
 /// A move that the map wants, and that is not finished.
 package struct MoveProgress: Hashable, Sendable {
     package var move: Move
-    /// From 0 to 1.
+    /// The part of the move that is done, from 0 to 1.
     package var share: Double
-    /// Why it does not go on; `nil` = it does.
+    /// Why the move makes no progress; `nil` = nothing blocks it.
     package var blocker: String?
 }
 

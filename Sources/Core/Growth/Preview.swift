@@ -14,7 +14,7 @@ package struct Preview: Sendable {
     package private(set) var moves: [Move]
     /// The map after the last change.
     package private(set) var end: ClusterMap
-    /// Why it would not come to an end. Empty = it does.
+    /// Why the plan would not finish; empty = it finishes.
     package private(set) var blockers: [String] = []
 
     package init(_ census: Census) {
@@ -72,7 +72,7 @@ extension Census {
         guard case .decommission(let nodes) = edit else { return next }
         var census = self
         census.map.wantsRebalance = false
-        // It must not take away the place that an earlier decommission needs, either.
+        // The edit must not take away the place that an earlier decommission needs, either.
         let stuck = Preview(census).end.leaving
         census.map.leaving = next.leaving
         let preview = Preview(census)

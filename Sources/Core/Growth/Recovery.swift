@@ -17,10 +17,10 @@ package struct Recovery: Sendable {
         package init(map: ClusterMap, ends: [LogEnd]) { (self.map, self.ends) = (map, ends) }
     }
 
-    /// From where a shard goes on that has lost its quorum.
+    /// The replica or backup from which a shard continues after it has lost its quorum.
     package struct Source: Hashable, Sendable {
         package let node: NodeID
-        /// Whatever came later is lost.
+        /// The end of the log that is kept. Later entries are lost.
         package let end: LogEnd
         /// Whether `end` is that of the backup, which has at least as much as the node.
         package let needsBackup: Bool
@@ -46,7 +46,7 @@ package struct Recovery: Sendable {
         case silent([NodeID])
         /// The node is named as lost, and runs with its data.
         case running(NodeID)
-        /// The node runs on a disk that was replaced, or that an earlier recovery has given up.
+        /// The node runs on a disk that was replaced, or that an earlier disaster recovery has given up.
         case givenUp(NodeID)
         /// Neither a node nor the backup has a usable replica.
         case nothingLeft(ShardID)
@@ -56,7 +56,7 @@ package struct Recovery: Sendable {
         case otherFounding(NodeID)
         /// The epochs, or the room for losses in the map, are used up.
         case exhausted
-        /// Another recovery has begun, or a chosen replica was damaged meanwhile. Begin anew.
+        /// Another disaster recovery has begun, or a chosen replica was damaged meanwhile. Begin anew.
         case overtaken
     }
 
@@ -65,9 +65,9 @@ package struct Recovery: Sendable {
         case send(RecoveryRequest, TopologyNode)
         /// Wait a moment, and call `resume`.
         case pause
-        /// Show the plan. To go on, record its epoch at the central bank, and call `confirm`.
+        /// Show the plan. To proceed, record its epoch at the central bank, and call `confirm`.
         case confirm(Plan)
-        /// Give the source's node what the backup has more, and call `restored`.
+        /// Give the source's node the data of the backup that it lacks, and call `restored`.
         case restore(Source, TopologyNode)
         /// Every shard works in this plan's epoch; `nil` = nothing was lost, and nothing was changed.
         case done(Plan?)
@@ -88,7 +88,7 @@ package struct Recovery: Sendable {
     private let number: UInt64
     private let began: MonotonicTime
     private var now: MonotonicTime
-    /// Those of the newest map.
+    /// The nodes of the newest known map.
     private var nodes: [TopologyNode]
     /// The nodes that this round has asked, and the replies of those that have replied.
     private var asked: [NodeID] = []
@@ -169,7 +169,7 @@ package struct Recovery: Sendable {
     }
 
     private var newestMap: ClusterMap? {
-        // Of two maps with one number, the nodes' own has their addresses.
+        // If a node's map and the backup's have the same number, prefer the node's: it has the present addresses.
         (replies.map(\.map) + [backup?.map]).compactMap { $0 }.max { $0.number < $1.number }
     }
 
@@ -197,7 +197,7 @@ package struct Recovery: Sendable {
         let shards = map.topology.placements.map(\.shard)
         let leaderless = shards.filter { leader(of: $0) == nil }
         let mayElect = leaderless.contains { shard in survivors.contains { $0[shard].map(hasQuorum) ?? false } }
-        // An earlier recovery may have given every shard a leader, and still be unfinished.
+        // An earlier disaster recovery may have given every shard a leader, and still be unfinished.
         let isUnfinished = shards.contains { leader(of: $0).map { $0.epoch < map.epoch } ?? false }
         if mayWait, mayElect || (leaderless.isEmpty ? isUnfinished : !unnamed.isEmpty) { return .pause }
         // The central bank or the backup may know an epoch that was interrupted, or that old disk images lack.
@@ -280,7 +280,7 @@ package struct Recovery: Sendable {
         // The backup may have followed the side of a fork that is given up.
         let isForked = left > 0 && !(forked.isEmpty && forks(of: shard, map).isEmpty)
         let saved = isForked ? nil : backup?.ends.first { $0.shard == shard }
-        // A replica that ends where the backup does may be from an interrupted restore, and still lack its runs.
+        // A replica that ends where the backup does may be from an interrupted restore, and still lack its sorted runs.
         if let best, left > 0, saved?.isBehind(best.end) ?? true {
             return Source(node: best.node, end: best.end, needsBackup: false, replicasLeft: left)
         }
@@ -309,7 +309,7 @@ package struct Recovery: Sendable {
             if let late = map.survivors.first(where: { !entered.map(\.replica).contains($0.replica) }) {
                 return waitingFor = "node \(late.replica.node) has not taken the new map"
             }
-            // Only now do the logs stand still.
+            // Choose the sources again: the logs could still grow until every survivor had entered the new epoch.
             sources = try plan.sources.map { source throws(Refusal) in try choose(source.shard, map) }
             guard zip(sources, plan.sources).allSatisfy({ !$0.end.isBehind($1.end) }) else { throw .overtaken }
             unrestored = sources.filter(\.needsBackup)[...]

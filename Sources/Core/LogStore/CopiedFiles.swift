@@ -19,13 +19,13 @@ extension LoadedCheckpoint {
         self.init(info: header.info, state: state, index: sections.dropFirst().first ?? .empty)
     }
 
-    /// Where the first memtable starts, and the digest of the index there. All before is in runs.
+    /// Where the first memtable starts, and the digest of the index there. All before is in sorted runs.
     package var border: (ordinal: Ordinal, digest: UInt64) {
         index.count < 16 ? (.zero, 0) : (Layout.id(index.bytes, 0), Layout.load(index.bytes, 8))
     }
 }
 
-/// Checks the file of a run while its blocks pass by.
+/// Checks the file of a sorted run while its blocks pass by.
 package struct RunFileCheck {
     package static let blockBytes = RunBlocks.size
 

@@ -21,7 +21,7 @@ package struct DiskOperation: Sendable {
         /// The background thread, for checkpoints, the next segment and removals. These operations take long, and
         /// nobody waits for them.
         case background
-        /// The thread that writes, merges and scrubs runs. A large merge must not delay the next segment.
+        /// The thread that writes, merges and scrubs sorted runs. A large merge must not delay the next segment.
         case runs
     }
 

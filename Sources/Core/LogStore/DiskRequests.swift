@@ -9,7 +9,7 @@ struct DiskRequests {
         case ignore
         case recovery
         case identityNamed
-        /// The sync of the segment that recovery read.
+        /// The sync of the segment that log replay read.
         case recoveredSynced
         /// A write or another step of the log itself. If it fails, the log stops.
         case logWrite

@@ -15,7 +15,7 @@ package struct LogAddress: Identifier {
     package var description: String { "\(segment)+\(offset)" }
 }
 
-/// The number of a record in the node's log, counted over all shards. The records become durable in this order.
+/// The number of a log record in the node's log, counted over all shards. The records become durable in this order.
 package struct LogSequence: Identifier {
     package let rawValue: UInt64
     package init(rawValue: UInt64) { self.rawValue = rawValue }
@@ -61,7 +61,7 @@ package struct LoadedCheckpoint: Sendable {
     package var index: Slab
 }
 
-/// What recovery found about one shard.
+/// What log replay found about one shard.
 package struct RecoveredShard: Sendable {
     package var shard: ShardID
     package var raft: RecoveredState
@@ -91,7 +91,7 @@ extension StoredRecord: WireValue {
         withUnsafeBytes(of: instruction) { writer.raw($0) }
     }
 
-    /// Reads a record from a peer's reply. The peer has already compared the checksum.
+    /// Reads a payment's record from a peer's reply. The peer has already compared the checksum.
     package init(decoding reader: inout WireReader) throws(WireError) {
         index = try reader.id()
         slot = Int(try reader.u32())
@@ -115,12 +115,12 @@ package enum ReadFailure: Hashable, Sendable {
 
 /// What the log reports to its owner.
 package enum LogEvent: Sendable {
-    /// Recovery is finished, and everything that it found is durable. From now on the log takes appends. The array has
-    /// one element for each shard, in the order of `init`.
+    /// Log replay is finished, and everything that it found is durable. From now on the log takes appends. The array
+    /// has one element for each shard, in the order of `init`.
     case recovered([RecoveredShard])
     /// The log cannot use the directory. No other event follows.
     case recoveryFailed(RecoveryError)
-    /// Every record up to this number is durable.
+    /// Every log record up to this number is durable.
     case durable(through: LogSequence)
     /// The entries that the owner requested, in ascending order. There is at least one entry.
     case entries(token: UInt64, [RaftEntry])
@@ -153,8 +153,8 @@ package enum LogEvent: Sendable {
     /// The file of this segment was removed.
     case expired(segment: UInt64)
     case freeSpace(bytes: UInt64)
-    /// The disk has too little space for new work. The log still writes the records that are already staged. The event
-    /// comes once each time the space runs out.
+    /// The disk has too little space for new work. The log still writes the log records that are already staged. The
+    /// event comes once each time the space runs out.
     case diskFull(freeBytes: UInt64)
     /// The disk has enough space again.
     case diskRecovered(freeBytes: UInt64)

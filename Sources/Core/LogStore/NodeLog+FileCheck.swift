@@ -3,7 +3,8 @@ import SuanpanFileFormats
 /// Notices files that have lost their names or their ends while the log runs. Writes and syncs do not notice it: they
 /// succeed on an open file that somebody has removed.
 extension NodeLog {
-    /// A listing takes time for each file. So a directory is listed less often, by one call for so many files.
+    /// A listing takes time for each file. So after a listing, `checkFiles` skips the listing in the next
+    /// `files / filesPerCall` calls.
     private static let filesPerCall = 500
 
     /// Call this once a second.

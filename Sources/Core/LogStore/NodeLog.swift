@@ -2,8 +2,8 @@ import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanRaft
 
-/// The write-ahead log of one node, for all its shards. Records reach the disk in write batches: one write and one sync
-/// for each batch (group commit). The log never touches the disk itself. It emits disk operations and takes their
+/// The write-ahead log of one node, for all its shards. Log records reach the disk in write batches: one write and one
+/// sync for each batch (group commit). The log never touches the disk itself. It emits disk operations and takes their
 /// results.
 ///
 /// ```
@@ -28,7 +28,7 @@ package struct NodeLog {
     /// Limits and sizes. Tests use smaller ones.
     package struct Options: Hashable, Sendable {
         package var segmentBytes = Limits.segmentBytes
-        /// The largest size of a write batch. Only a batch with a single new record may be larger.
+        /// The largest size of a write batch. Only a batch with a single new log record may be larger.
         package var batchBytes = 4 << 20
         package var diskReserveBytes = Limits.diskReserveBytes
         /// The log queries the free space each time it has written this many bytes.
@@ -84,12 +84,12 @@ package struct NodeLog {
         logs = shards.map { ShardLog(ShardReplay($0, cluster: cluster)) }
     }
 
-    /// The size of all records that are not durable yet, including the staged records. The owner keeps this size below
-    /// `Limits.maximumUnsyncedBytes`.
+    /// The size of all log records that are not durable yet, including the staged records. The owner keeps this size
+    /// below `Limits.maximumUnsyncedBytes`.
     package var unsyncedBytes: Int { staged.bytes + batches.bytes }
-    /// The newest record that was appended.
+    /// The newest log record that was appended.
     package var appendedThrough: LogSequence { staged.through }
-    /// The newest record that is durable.
+    /// The newest log record that is durable.
     package var syncedThrough: LogSequence { batches.durableThrough }
     /// The address of the next batch.
     package var lastAddress: LogAddress { active.address }
@@ -115,7 +115,7 @@ package struct NodeLog {
         return tail.recovered(holes)
     }
 
-    /// What a recovery would find about a shard, once all its records are durable.
+    /// What log replay would find about a shard, once all its log records are durable.
     package func recovered(_ shard: ShardID) -> RecoveredShard {
         RecoveredShard(
             shard: shard, raft: known(of: shard), checkpoints: checkpoints(of: shard), holes: holes(of: shard))

@@ -2,8 +2,8 @@ import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanWire
 
-/// Reads the entries, tables, checkpoints and runs of a node again and again. So damage is found, and repaired, while
-/// other nodes still have a copy.
+/// Reads the entries, tables, checkpoints and sorted runs of a node again and again. So damage is found, and repaired,
+/// while other nodes still have a copy.
 ///
 /// A *pass* reads the files that exist at its beginning. It is paced to take `period`, or less if the files are small.
 package final class Scrubber {
@@ -14,22 +14,22 @@ package final class Scrubber {
     /// What the next read of a file checks.
     private enum Part {
         case table(of: UInt64, Range<Int>)
-        /// In the order of their offsets. After an unreadable sector, each is read alone.
+        /// Entries of a segment, in the order of their offsets. After an unreadable sector, each is read alone.
         case entries(of: UInt64, ArraySlice<(shard: ShardID, ref: EntryRef)>, areSingle: Bool)
         case header(CheckpointInfo)
-        /// `checksum` is that of the bytes of the first section that are `done`.
+        /// Sections of a checkpoint. `checksum` covers the `done` bytes that were read of the first section.
         case sections(CheckpointInfo, ArraySlice<CheckpointHeader.Section>, done: Int, checksum: UInt32)
         case blocks(Run, Range<Int>)
     }
 
     package private(set) var progress = NodeStatus.Scrub()
-    /// When the last whole pass ended. Before that, when the node started.
+    /// When the last complete pass ended. Before that, when the node started.
     package private(set) var finishedAt: MonotonicTime
     /// Whether an operator waits for this pass, so that it makes no pauses.
     package private(set) var isHurried = false
     private let runs: RunStore
     private let period: MonotonicTime.Span
-    /// Those that are left in this pass. `part` belongs to the first one.
+    /// The files that are left in this pass. `part` belongs to the first one.
     private var files: ArraySlice<(name: FileName, bytes: Int)> = []
     private var part: Part?
     private var read: (range: Range<Int>, result: DiskCompletion.Result?)?
@@ -144,7 +144,7 @@ package final class Scrubber {
         }
     }
 
-    /// Reports damage to the log or the runs, which repair it. Returns the next part of the file.
+    /// Reports damage to the log or the sorted runs, which repair it. Returns the next part of the file.
     private func check(
         _ part: Part, _ slab: Slab, at range: Range<Int>, _ log: inout NodeLog, _ events: inout [LogEvent]
     ) -> Part? {
@@ -207,7 +207,7 @@ extension NodeLog {
         logs.contains { $0.index.extents.contains { $0.segment == segment } }
     }
 
-    /// Whether a read of the entry would still use this record. A truncation or a repair may have replaced it.
+    /// Whether a read of the entry would still use this log record. A truncation or a repair may have replaced it.
     fileprivate mutating func uses(_ ref: EntryRef, of shard: ShardID, in segment: UInt64) -> Bool {
         let slot = slot(shard)
         guard logs[slot].index.find(ref.index)?.segment == segment,

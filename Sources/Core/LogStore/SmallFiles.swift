@@ -4,7 +4,7 @@ import SuanpanWire
 
 /// Reads and replaces the small files of a data directory. Like the log, it only emits disk operations.
 package final class SmallFiles {
-    /// Between the ids of the log's operations and those of the runs.
+    /// Between the ids of the log's operations and those of the sorted runs.
     private static let ids: Range<UInt64> = 1 << 62..<1 << 63
 
     private var operations: [DiskOperation] = []

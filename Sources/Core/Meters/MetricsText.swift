@@ -28,7 +28,7 @@ package struct MetricsText: Sendable {
     }
 
     private static func escaped(_ text: String) -> String {
-        // Hardly any text needs it, and going through the characters costs most of the time of a page.
+        // Hardly any text needs escaping, and going through the characters costs most of the time of a page.
         guard text.utf8.contains(where: { $0 == 0x5C || $0 == 0x0A || $0 == 0x22 }) else { return text }
         return text.map { character in
             switch character {

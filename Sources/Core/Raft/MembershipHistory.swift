@@ -13,9 +13,10 @@ struct MembershipHistory: Sendable {
     /// A membership is in force as soon as it is in the log.
     var current: Membership { changes[changes.count - 1].membership }
     var currentIndex: LogIndex { changes[changes.count - 1].index }
-    /// After a restart, later ones may be committed too.
+    /// The last membership that is known to be committed. After a restart, later ones may be committed too.
     var committed: Membership { changes[0].membership }
-    /// The one before `current`, if that is still known. It is committed, or no leader would have proposed another.
+    /// The membership before `current`, if that is still known. It is committed, or no leader would have proposed
+    /// another.
     var previous: Membership { changes[max(0, changes.count - 2)].membership }
 
     mutating func append(_ membership: Membership, at index: LogIndex) {

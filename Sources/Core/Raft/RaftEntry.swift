@@ -52,7 +52,7 @@ package struct HardState: Hashable, Sendable, CustomStringConvertible {
     package var description: String { "term \(term) vote \(vote.map(\.description) ?? "none") commit \(commit)" }
 }
 
-/// Consecutive log entries with the same term. The run starts at `firstIndex` and ends before the next run.
+/// Consecutive log entries with the same term. The span starts at `firstIndex` and ends before the next span.
 package struct TermRun: Hashable, Sendable {
     package var firstIndex: LogIndex
     package var term: Term
@@ -83,7 +83,7 @@ package struct Fence: OptionSet, Hashable, Sendable {
     /// No undamaged checkpoint reaches the log's start. The log itself is complete, so the replica votes and
     /// acknowledges. But it can apply nothing, so it does not campaign until `stateRestored` or `snapshotInstalled`.
     package static let noState = Fence(rawValue: 8)
-    /// Recovery finds these conditions again at every start, so they are not saved.
+    /// Log replay finds these conditions again at every start, so they are not saved.
     package static let evident: Fence = [.noCampaign, .noState]
 }
 
@@ -107,8 +107,9 @@ package struct RecoveredState: Sendable {
     /// The last entry that the newest checkpoint covers; the log may start after it. Zero without a checkpoint.
     package var snapshotIndex: LogIndex
     package var snapshotTerm: Term
-    /// Terms of the entries up to `lastIndex`, in ascending order. Runs below the snapshot are ignored. If the log's
-    /// term at `snapshotIndex` is not `snapshotTerm`, the snapshot has replaced the whole log, and the log is dropped.
+    /// Terms of the entries up to `lastIndex`, in ascending order. Term spans below the snapshot are ignored. If the
+    /// log's term at `snapshotIndex` is not `snapshotTerm`, the snapshot has replaced the whole log, and the log is
+    /// dropped.
     package var termRuns: [TermRun]
     /// Last entry of the log; equal to `snapshotIndex` if the log is empty.
     package var lastIndex: LogIndex

@@ -6,13 +6,13 @@ import SuanpanClearingModel
 ///     startIndex        cacheFirst          lastIndex
 ///         |  on disk only    |   in memory     |
 ///     ----+==================+=================+
-///         terms known as runs all the way
+///         terms known as spans all the way
 struct RaftLog: Sendable {
     /// The last entry before the log, which is the last entry that the snapshot covers.
     private(set) var startIndex: LogIndex
     private(set) var startTerm: Term
     private(set) var lastIndex: LogIndex
-    /// In ascending order. The first run starts at `startIndex + 1`, unless the log is empty.
+    /// The term spans in ascending order. The first one starts at `startIndex + 1`, unless the log is empty.
     private var runs: Deque<TermRun>
     /// Consecutive entries up to `lastIndex`, or empty.
     private var cache = Deque<RaftEntry>()
@@ -46,7 +46,7 @@ struct RaftLog: Sendable {
         return runs[run(of: index)].term
     }
 
-    /// The position of the run that contains `index`, which must be in the log.
+    /// The position of the term span that contains `index`, which must be in the log.
     private func run(of index: LogIndex) -> Int {
         if let last = runs.last, last.firstIndex <= index { return runs.count - 1 }
         return runs.partitionPoint { $0.firstIndex <= index } - 1

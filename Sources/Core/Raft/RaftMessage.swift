@@ -35,10 +35,10 @@ package struct RaftMessage: Hashable, Sendable {
         case heartbeatReply(match: LogIndex, wall: WallTime, FollowerReport)
         /// The leader transfers its leadership: the receiver must campaign at once (Raft thesis §3.10).
         case timeoutNow
-        /// Bootstrap: the sender's disk is new. The nonce is that of its present run. `all` is the sum of the nonces of
-        /// all voters, or 0 while the sender does not know them all (see RaftReplica+Bootstrap.swift).
+        /// Bootstrap: the sender's disk is new. The nonce identifies its present boot. `all` is the sum of the nonces
+        /// of all voters, or 0 while the sender does not know them all (see RaftReplica+Bootstrap.swift).
         case newDisk(RecoveryNonce, all: UInt64)
-        /// Bootstrap: all voters had new disks at the same moment. The nonce is that of the receiver's run to which
+        /// Bootstrap: all voters had new disks at the same moment. The nonce identifies the receiver's boot to which
         /// this applies.
         case allDisksNew(RecoveryNonce)
     }
@@ -102,7 +102,7 @@ package struct RaftMessage: Hashable, Sendable {
         package var match: LogIndex
         /// The receiver's log is shorter than what it had acknowledged.
         package var quarantined: Bool
-        /// Ends the receiver's recovery, as soon as its log agrees with the leader's up to an index.
+        /// Lets a recovering receiver vote again, as soon as its log agrees with the leader's up to an index.
         package var grant: RecoveryGrant?
 
         package init(
@@ -129,7 +129,7 @@ package struct RaftMessage: Hashable, Sendable {
         }
     }
 
-    /// Identifies one run of a recovering replica (`Fence.noVote`). Every run has another nonce.
+    /// Identifies one boot of a recovering replica (`Fence.noVote`). Every boot has another nonce.
     package struct RecoveryNonce: Hashable, Sendable {
         package var rawValue: UInt64
         package init(rawValue: UInt64) { self.rawValue = rawValue }

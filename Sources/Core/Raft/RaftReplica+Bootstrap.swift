@@ -5,14 +5,14 @@ import SuanpanClearingModel
 // starts as recovering (`Fence.noVote`), and neither votes nor acknowledges. One of two things ends that:
 //
 // - The group exists already. Then a leader sends a recovery grant as usual (see RaftReplica+Recovering.swift).
-// - The group is new: all voters had new disks at the same moment. To prove this, every run has a random nonce. A
+// - The group is new: all voters had new disks at the same moment. To prove this, every boot has a random nonce. A
 //   replica on a new disk sends its nonce to the others. When it knows all nonces, it also sends their sum:
 //
 //     1 ──newDisk(a)──▶ 2, 3     2 ──newDisk(b)──▶ 1, 3     3 ──newDisk(c)──▶ 1, 2
 //     1 ──newDisk(a, a+b+c)──▶ 2, 3     3 ──newDisk(c, a+b+c)──▶ 1, 2
 //     2 ──allDisksNew──▶ 1, 3
 //
-// Why the sum is needed: a replica can send it only after all these runs had begun, and while its own disk is still
+// Why the sum is needed: a replica can send it only after all these boots had begun, and while its own disk is still
 // new. So when 2 has received the same sum from everybody, there was a moment at which all these disks were new.
 // Nothing that the group decided before that moment is on any of them. Without the sum, this could happen: 1 says that
 // its disk is new and then decides something with 3. Then 3 loses its disk, and only after that 2 hears from 3.
@@ -33,7 +33,7 @@ struct Bootstrap: Sendable {
 
     init(now: MonotonicTime) { due = now }
 
-    /// Remembers the latest message of a replica. Returns false if this run of the replica was already known.
+    /// Remembers the latest message of a replica. Returns false if this boot of the replica was already known.
     mutating func note(_ replica: ReplicaID, _ start: RaftMessage.RecoveryNonce, all: UInt64) -> Bool {
         if let position = heard.firstIndex(where: { $0.replica == replica }) {
             let isNew = heard[position].start != start
@@ -113,7 +113,7 @@ extension RaftReplica {
         for other in others { send(.allDisksNew(other.start), to: other.replica, &effects) }
     }
 
-    /// Valid only for the run whose nonce is in the message, and only while this run has neither a term nor an entry.
+    /// Valid only for the boot whose nonce is in the message, and only while this boot has neither a term nor an entry.
     mutating func handleAllDisksNew(_ start: RaftMessage.RecoveryNonce) {
         guard isOnNewDisk, isBlank, start == nonce else { return }
         fence.remove(.noVote)

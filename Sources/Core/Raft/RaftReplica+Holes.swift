@@ -1,6 +1,6 @@
 import SuanpanClearingModel
 
-// A hole is a part of the log that cannot be read. Recovery finds it from the entries around it:
+// A hole is a part of the log that cannot be read. Log replay finds it from the entries around it:
 //
 //     term      3   3   3   .   .   .   5   5   5
 //     index     2   3   4   5   6   7   8   9  10         the write batch that held 5 to 7 is lost
@@ -48,14 +48,14 @@ extension RaftReplica {
 
     /// All damaged entries were repaired from peers, so the replica takes full part again.
     ///
-    /// - Parameter known: terms and memberships in the repaired log. They replace the guesses of recovery.
+    /// - Parameter known: terms and memberships in the repaired log. They replace the guesses of log replay.
     package mutating func holeRepaired(_ known: RecoveredState, _ effects: inout [RaftEffect]) {
         guard halted == nil else { return }
         correct(known)
         liftHole(&effects)
     }
 
-    /// Replaces the guesses of recovery by what the log knows now.
+    /// Replaces the guesses of log replay by what the log knows now.
     package mutating func correct(_ known: RecoveredState) {
         log.correct(known.termRuns, through: known.lastIndex)
         guessed = fence.contains(.noCampaign) ? known.guessed : []

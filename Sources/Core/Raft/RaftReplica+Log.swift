@@ -25,7 +25,7 @@ extension RaftReplica {
         return true
     }
 
-    /// Removes the log from `index` on. On disk a record says so, before the entries that replace the removed ones.
+    /// Removes the log from `index` on. On disk a log record says so, before the entries that replace the removed ones.
     mutating func truncate(from index: LogIndex, _ effects: inout [RaftEffect]) {
         precondition(index > commit, "a committed entry would be removed")
         persistHardState(&effects)

@@ -31,7 +31,7 @@ import SuanpanClearingModel
 // because its only link is to the replica that forgot. So three voters cannot continue if one is dead and one is
 // recovering: the dead one may have been elected with the forgotten vote. They continue when it comes back.
 //
-// Every run has another nonce, so that the grant for an earlier run does not end this recovery.
+// Every boot has another nonce, so that the grant for an earlier boot does not end this recovery.
 extension RaftReplica {
     /// The disk is older than it was, so it may have lost promises. The replica is recovering from now on.
     package mutating func distrustDisk(_ effects: inout [RaftEffect]) {
@@ -42,7 +42,7 @@ extension RaftReplica {
         finish(&effects)
     }
 
-    /// Begins a recovery that no earlier grant of this run can end.
+    /// Marks the replica as recovering, with a new nonce, so that no earlier grant of this boot is valid.
     mutating func beginRecovery() {
         var nonces = SeededRandom(seed: ~random.next())
         nonce = RaftMessage.RecoveryNonce(rawValue: nonces.next())
@@ -53,26 +53,27 @@ extension RaftReplica {
     mutating func noteRecovery(_ nonce: RaftMessage.RecoveryNonce, _ position: Int) {
         let isNew = followers[position].recovery?.nonce != nonce
         if isNew { followers[position].recovery = (nonce, log.lastIndex) }
-        // Acknowledgements from an earlier run may still arrive.
+        // Acknowledgements from an earlier boot may still arrive.
         guard isNew || followers[position].match > .zero else { return }
         followers[position].match = .zero
         followers[position].become(.probe, next: log.lastIndex.next)
     }
 
-    /// A recovery ends with the commit of a new entry. Without work, the leader adds an empty entry.
+    /// A recovering follower gets its grant only after the commit of a new entry. Without work, the leader adds an
+    /// empty entry.
     mutating func advanceRecoveries(_ effects: inout [RaftEffect]) {
         let waits = followers.contains { $0.isRecovering && $0.departing == nil && $0.recovery?.since == log.lastIndex }
         if waits { proposeEmptyEntry(&effects) }
     }
 
-    /// The grant that a heartbeat carries to a follower whose recovery is over. The follower's own acknowledgements are
-    /// all at or below `since`, so a commit above `since` was made without them.
+    /// The grant that a heartbeat carries to a follower that may stop recovering. The follower's own acknowledgements
+    /// are all at or below `since`, so a commit above `since` was made without them.
     func grant(for follower: FollowerProgress) -> RaftMessage.RecoveryGrant? {
         guard follower.isRecovering, let recovery = follower.recovery, commit > recovery.since else { return nil }
         return RaftMessage.RecoveryGrant(nonce: recovery.nonce, index: recovery.since.next)
     }
 
-    /// Ends the recovery if the grant belongs to this run, and the log agrees with the leader's far enough.
+    /// Stops recovering if the grant belongs to this boot, and the log agrees with the leader's far enough.
     mutating func acceptGrant(_ grant: RaftMessage.RecoveryGrant, _ from: ReplicaID) {
         guard fence.contains(.noVote), grant.nonce == nonce, matched >= grant.index else { return }
         fence.remove(.noVote)

@@ -25,8 +25,8 @@ extension RaftReplica {
     /// were there before the last start, or the replica has a hole or no state.
     package func entry(at index: LogIndex) -> RaftEntry? { log.entry(at: index) }
 
-    // The same, for frequent calls. They are `mutating` only to avoid a copy: a getter that is called through a
-    // property of a class first copies the whole replica.
+    // Variants of `term(at:)` and `entry(at:)` for frequent calls. They are `mutating` only to avoid a copy: a getter
+    // that is called through a property of a class first copies the whole replica.
     package mutating func termInPlace(at index: LogIndex) -> Term? { log.term(at: index) }
     package mutating func entryInPlace(at index: LogIndex) -> RaftEntry? { log.entry(at: index) }
 

@@ -9,7 +9,8 @@ extension RaftReplica {
     /// Whether the group has lost its quorum, and this log has nothing of what came afterwards.
     package var awaitsRecovery: Bool { log.lastTerm.epoch < lostIn }
 
-    /// Whether a group could go on from this replica. `.noVote` protects only promises to replicas that are lost then.
+    /// Whether a group could continue from this replica. `.noVote` protects only promises to replicas that are lost
+    /// then.
     package var isRecoverable: Bool { halted == nil && fence.subtracting(.noVote).isEmpty }
 
     package var mayGoOnAlone: Bool { awaitsRecovery && lostIn == term.epoch && leader == nil && isRecoverable }
@@ -39,7 +40,7 @@ extension RaftReplica {
     /// Makes this replica the only member and the leader, without any other vote. The new membership is an ordinary log
     /// entry in a new term, so it is still in force after a restart.
     ///
-    /// - Returns: false if nothing was changed: the group was not lost in this epoch, it has gone on already, or this
+    /// - Returns: false if nothing was changed: the group was not lost in this epoch, it was recovered already, or this
     ///   replica is damaged.
     package mutating func recoverUnsafely(_ effects: inout [RaftEffect]) -> Bool {
         guard mayGoOnAlone else { return false }

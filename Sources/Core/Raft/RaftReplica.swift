@@ -79,9 +79,9 @@ package struct RaftReplica: Sendable {
     // Trust
     package internal(set) var fence: Fence
     package internal(set) var holeIndex: LogIndex?
-    /// Entries in holes. Recovery guessed their terms, so nothing may depend on them (see RaftReplica+Holes.swift).
+    /// Entries in holes. Log replay guessed their terms, so nothing may depend on them (see RaftReplica+Holes.swift).
     var guessed: [Range<LogIndex>]
-    /// The recovery nonce of this run, used while `fence` contains `.noVote`.
+    /// The recovery nonce of this boot, used while `fence` contains `.noVote`.
     var nonce: RaftMessage.RecoveryNonce
     /// Whether the disk was new at this start; see RaftReplica+Bootstrap.swift.
     let isOnNewDisk: Bool

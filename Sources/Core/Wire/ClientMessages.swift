@@ -46,7 +46,8 @@ public struct Hello: ClientMessage, Hashable {
     public var name: String
     /// The number of the sender's map; 0 = it has none, or is a client.
     public var mapNumber: UInt64
-    /// Of what is fixed in the sender's map. A node must send it to a peer. A client that has a topology file should send it.
+    /// The digest of what is fixed in the sender's map. A node must send it to a peer. A client that has a topology
+    /// file should send it.
     public var digest: TopologyDigest?
 
     public init(

@@ -6,7 +6,7 @@ public struct ClusterRequest: Request, Hashable {
     public static let hasLargeReply = true
     public static let frameType = FrameType.cluster
 
-    /// The node whose view is wanted. It is not sent.
+    /// The node whose view is wanted. This field is not encoded.
     public var receiver: RequestTarget
     public init(to receiver: RequestTarget = .anyNode) { self.receiver = receiver }
 

@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 
-/// The number comes first. A topology's own bytes leave out what clients do not need, so that follows them.
+/// The map's number is encoded first. The topology's encoding leaves out what clients do not need, so those fields
+/// follow it.
 extension ClusterMap: WireStruct {
     public static let blank = ClusterMap(.blank, founding: 0)
 
@@ -88,7 +89,7 @@ public struct FoundRequest: Request, Hashable {
     public var step: Step
     /// The first map; `nil` for `inspect`.
     public var map: ClusterMap?
-    /// The node that gets it. Another node refuses it.
+    /// The node that gets the request. Another node refuses it.
     public var node: NodeID
 
     public init(_ step: Step, _ map: ClusterMap? = nil, to node: NodeID) {
@@ -120,15 +121,15 @@ public struct FoundReply: ClientMessage, Hashable {
 
     public enum State: UInt8, Sendable, CaseIterable {
         case empty
-        /// It has stored a first map, and has never voted.
+        /// The node has stored a first map, and has never voted.
         case prepared
-        /// It has an incarnation.
+        /// The node has an incarnation.
         case started
     }
 
     public var node: NodeID
     public var state: State
-    /// That of the node's map; 0 = it has none.
+    /// The founding number of the node's map; 0 = it has none.
     public var founding: UInt64
 
     public init(node: NodeID, state: State, founding: UInt64) {
@@ -265,7 +266,8 @@ public struct CensusRequest: Request, Hashable {
     public static let hasLargeReply = true
     public static let frameType = FrameType.census
 
-    /// The directory's leader plans with its own census. Only whether it must be that node is sent.
+    /// The node whose census is wanted. The directory's leader plans with its own. The encoding says only whether the
+    /// receiver must be that leader.
     public var receiver: RequestTarget
 
     public init(to receiver: RequestTarget = .leader(.directory)) { self.receiver = receiver }
@@ -287,7 +289,7 @@ public struct Census: ClientMessage, Hashable {
     public static let frameType = FrameType.censusReply
 
     public var map: ClusterMap
-    /// Of the replying node and of those that it is connected to, in ascending order.
+    /// The reports of the replying node and of those that it is connected to, in ascending order.
     public var reports: [NodeReport]
     /// The nodes that nobody has heard for `ClusterMap.deadAfter`. Only the directory's leader names any.
     public var dead: [NodeID]
@@ -312,7 +314,7 @@ public struct NodeReport: WireStruct, Hashable {
     public var replica: ReplicaID
     /// The number of the map that the node uses.
     public var mapNumber: UInt64
-    /// `.max` = not known.
+    /// The free space on the node's disk; `.max` = not known.
     public var freeDiskBytes = UInt64.max
     public var freeMemoryBytes = UInt64.max
     /// In ascending order of shards.
@@ -341,11 +343,11 @@ public struct NodeReport: WireStruct, Hashable {
 public struct ReplicaReport: WireStruct, Hashable {
     /// How much of its shard a replica has.
     public enum Progress: UInt8, Sendable, CaseIterable, Comparable {
-        /// The node's map does not want it, or it waits for a snapshot or for repairs.
+        /// The node's map does not want the replica, or it waits for a snapshot or for repairs.
         case unfit
-        /// It applies the log, and still fetches old entries or runs.
+        /// The replica applies the log, and still fetches old entries or sorted runs.
         case copying
-        /// It lacks nothing that a peer has.
+        /// The replica lacks nothing that a peer has.
         case complete
 
         public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
@@ -356,7 +358,7 @@ public struct ReplicaReport: WireStruct, Hashable {
     public var applied = LogIndex.zero
     /// The entries of kept days that it lacks.
     public var missingEntries: UInt64 = 0
-    /// The ordinals whose runs it lacks, or has found damaged.
+    /// The ordinals whose sorted runs it lacks, or has found damaged.
     public var missingRunRecords: UInt64 = 0
     /// Estimates of what the replica needs.
     public var diskBytes: UInt64 = 0
@@ -365,7 +367,8 @@ public struct ReplicaReport: WireStruct, Hashable {
     public var recordsPerSecond: UInt32 = 0
     /// The term in which it leads, after it has committed in it; `nil` = it does not lead.
     public var leadsIn: Term?
-    /// Only of a leader: those who vote in both the committed and the newest membership, and the other members of both.
+    /// Only a leader reports these: the replicas that vote in both the committed and the newest membership, and the
+    /// other members of both.
     public var voters: [ReplicaID] = []
     public var others: [ReplicaID] = []
 

@@ -23,7 +23,7 @@ public struct NodeRequest: Request, Hashable {
 
     public var subject: Subject
     public var argument: String
-    /// The node that gets it. It is not sent.
+    /// The node that gets the request. This field is not encoded.
     public var node: NodeID
 
     public init(_ subject: Subject, _ argument: String = "", to node: NodeID) {

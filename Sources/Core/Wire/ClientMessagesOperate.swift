@@ -7,7 +7,7 @@ public enum Operation: Hashable, Sendable {
     /// Confirms the date to a leader whose clock is days ahead of its log. If its clock shows this day, the leader
     /// follows the clock. Repeat the command until the reply is `done`.
     case confirmDate(shard: ShardID, today: BusinessDay)
-    /// Lets a shard that waits for the directory after a recovery pay by the rules that it has.
+    /// Lets a shard that waits for the directory after a disaster recovery pay by the rules that it has.
     case payWithoutDirectory(shard: ShardID)
 
     /// The group that the operation changes.
@@ -24,7 +24,7 @@ public struct OperateRequest: Request, Hashable {
     public static let frameType = FrameType.operate
 
     public var operation: Operation
-    /// The node that gets it; `nil` = the shard's leader. It is not sent.
+    /// The node that gets the request; `nil` = the shard's leader. This field is not encoded.
     public var node: NodeID?
 
     public init(_ operation: Operation, at node: NodeID? = nil) {

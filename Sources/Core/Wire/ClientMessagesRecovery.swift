@@ -6,12 +6,12 @@ public struct RecoveryRequest: Request, Hashable {
     public typealias Reply = RecoveryReply
     public static let frameType = FrameType.recovery
 
-    /// The node that gets it. Another node refuses it.
+    /// The node that gets the request. Another node refuses it.
     public var node: NodeID
     /// The first map of a new epoch, which the node takes; `nil` = change nothing. A node on an empty disk also takes
     /// the incarnation that this map has for it.
     public var map: ClusterMap?
-    /// The lost shards that go on from this node's replicas. Name them only when all survivors have `map`.
+    /// The lost shards that continue from this node's replicas. Name them only when all survivors have `map`.
     public var leads: [ShardID]
 
     public init(to node: NodeID, map: ClusterMap? = nil, leads: [ShardID] = []) {
@@ -37,7 +37,7 @@ public struct LogEnd: WireStruct, Hashable {
     public var shard: ShardID
     public var index: LogIndex
     public var term: Term
-    /// That of the last entry that is known to be committed.
+    /// The ledger time of the last entry that is known to be committed.
     public var ledgerTime: WallTime
 
     public init(_ shard: ShardID, index: LogIndex, term: Term, ledgerTime: WallTime) {
@@ -63,12 +63,12 @@ public struct RecoveryReply: ClientMessage, Hashable {
 
     public struct Replica: WireStruct, Hashable {
         public var end: LogEnd
-        /// Whether it has a state and an undamaged log, so that a shard can go on from it.
+        /// Whether the replica has a state and an undamaged log, so that a shard can continue from it.
         public var isUsable: Bool
         public var leads: Bool
         /// The epoch that its ledger has begun.
         public var epoch: Epoch
-        /// Those of the newest membership in its log.
+        /// The voters of the newest membership in its log.
         public var voters: [ReplicaID]
         /// The ordinal after the entry of `end.ledgerTime`.
         public var applied: Ordinal
@@ -96,9 +96,9 @@ public struct RecoveryReply: ClientMessage, Hashable {
     public var replica: ReplicaID
     /// The map that the node uses; `nil` = its disk is empty.
     public var map: ClusterMap?
-    /// Those that are awake, in ascending order of shards.
+    /// The node's replicas that are awake, in ascending order of shards.
     public var replicas: [Replica]
-    /// Those that the node knows of. The map may not have them yet.
+    /// The forks that the node knows of. The map may not have them yet.
     public var forks: [ClusterMap.Fork] = []
 
     public init(_ replica: ReplicaID, map: ClusterMap? = nil, replicas: [Replica] = []) {

@@ -91,7 +91,7 @@ public struct WindowReply: ClientMessage, Hashable {
 
     public var result: Result
     public var windows: WindowState
-    /// Of the window that was settled last; 0 = none.
+    /// The digest of the window that was settled last; 0 = none.
     public var digest: UInt64
     public var scheduleSeconds: UInt32
     /// The ledger time of the last cut-off; 0 = there was none.

@@ -46,8 +46,8 @@ public struct NodeFaults: Codable, Hashable, Sendable {
     public var disk = Disk()
     /// By how much the node's wall clock is wrong. Positive = ahead.
     public var clockMilliseconds: Int64 = 0
-    /// The node deletes its log up to its checkpoints, also that of retained days. It keeps its runs. So a benchmark
-    /// can decide more payments than its disk has room for. The node reads this only when it starts.
+    /// The node deletes its log up to its checkpoints, also that of retained days. It keeps its sorted runs. So a
+    /// benchmark can decide more payments than its disk has room for. The node reads this only when it starts.
     public var discardsLog: Bool?
 
     public init() {}
@@ -58,7 +58,7 @@ public struct FaultLease: Codable, Hashable, Sendable {
     /// A node ends its faults after this time at the latest.
     public static let longestMilliseconds: UInt32 = 10_000
 
-    /// They replace all faults of the node.
+    /// These faults replace all earlier faults of the node.
     public var faults: NodeFaults
     /// A random number of the sender. While a node has the faults of one owner, it refuses all others.
     public var owner: UInt64

@@ -32,7 +32,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var isCatchingUp: Bool?
         /// True for a leader that has been unable to commit or apply for two seconds; otherwise `nil`.
         public var isStalled: Bool?
-        /// Number of ordinals whose runs this replica lacks or has found damaged. `nil` = it is whole.
+        /// Number of ordinals whose sorted runs this replica lacks or has found damaged. `nil` = it has them all.
         public var missingRunRecords: UInt64?
         /// The ledger's running hash after `applied`, in hexadecimal digits. `nil` = it has none.
         public var runningHash: String?
@@ -74,7 +74,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var settled: UInt32
         /// The shards whose credits are missing, so that the next window cannot close.
         public var waitsFor: [UInt16]
-        /// Halted credit streams to and from this shard. They continue after an operator has restarted them.
+        /// Halted credit streams to and from this shard. They continue only in a new epoch.
         public var halted: [StoppedCredits]
 
         public init(_ windows: WindowState, closed: WindowID, waitsFor: [ShardID] = [], halted: [StoppedCredits] = []) {
@@ -90,7 +90,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public struct StoppedCredits: Codable, Hashable, Sendable {
         public var source: UInt16
         public var destination: UInt16
-        /// From which batch on they are missing, and the reason.
+        /// From which batch on the credits are missing, and the reason.
         public var why: String
 
         public init(from source: ShardID, to destination: ShardID, why: String) {
@@ -162,7 +162,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var syncs: Times
         /// Payments that wait for their decision.
         public var queued: Int
-        /// The nodes of which it is known.
+        /// The round-trip times to other nodes, as far as they are known.
         public var links: [Link]
 
         public init(commits: Times, syncs: Times, queued: Int, links: [Link]) {
@@ -175,7 +175,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
 
     /// How far the node is with reading all its files, to find damage.
     public struct Scrub: Codable, Hashable, Sendable {
-        /// The numbers of the last pass that has begun, and of the last whole one. They count from the node's start.
+        /// The numbers of the last pass that has begun, and of the last complete one. They count from the node's start.
         public var begun = 0
         public var finished = 0
         /// The sizes of the files that the newest pass has read, and of all its files.
@@ -200,7 +200,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public var cluster: String
     public var node: UInt32
     public var incarnation: UInt32
-    /// True if the node has finished its recovery and accepts requests.
+    /// True if the node has finished log replay and accepts requests.
     public var ready = false
     /// The number of the map that the node uses; `nil` = not known.
     public var mapNumber: UInt64?

@@ -78,9 +78,9 @@ extension Placement: WireStruct {
     }
 }
 
-/// First the slots, in runs of the same shard, each as its length and its shard. Then the pins.
+/// First the slots, run-length encoded: each range of one shard as its length and its shard. Then the pins.
 ///
-/// The runs of a generated map are short. A slot needs at most 4 bytes, and all slots together at most 16 KiB.
+/// The ranges of a generated map are short. A slot needs at most 4 bytes, and all slots together at most 16 KiB.
 extension SlotMap: WireValue {
     public func encode(into writer: inout WireWriter) {
         var runs: [(length: UInt16, shard: ShardID)] = []

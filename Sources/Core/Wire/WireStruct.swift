@@ -164,7 +164,7 @@ extension FieldCoder {
         try self.values(&values, count: count)
     }
 
-    /// The same for ids.
+    /// The number of ids, with the width of `T`, and then the ids.
     public mutating func ids<I: Identifier, T: FixedWidthInteger & BitwiseCopyable>(
         _ ids: inout [I], countAs _: T.Type = UInt32.self, _ name: StaticString, atMost limit: Int
     ) throws(WireError) {

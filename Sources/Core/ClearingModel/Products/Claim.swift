@@ -1,11 +1,11 @@
 /// A merchant's bill, which any wallet may pay, but only one.
 public struct Bill: Hashable, Sendable {
-    /// Its shard decides the claims.
+    /// The merchant's acquirer, whose shard decides the claims.
     public let acquirer: ParticipantID
     public let merchant: MerchantID
     /// The bill can be claimed while this day is open.
     public let day: BusinessDay
-    /// It tells the merchant's bills of one day apart.
+    /// A number that tells the merchant's bills of one day apart.
     public let number: UInt64
 
     public init(acquirer: ParticipantID, merchant: MerchantID, day: BusinessDay, number: UInt64) {
@@ -28,7 +28,7 @@ public struct Bill: Hashable, Sendable {
 /// What a claim says: which payment is to pay a bill. The first claim with an id wins.
 public struct Claim: Hashable, Sendable {
     public let bill: Bill
-    /// Its instructing participant sends the claim.
+    /// The payment that is to pay the bill. Its instructing participant sends the claim.
     public let payment: TransactionID
     /// How long the payment has, from the ledger time of the claim, in units of 100 ms.
     public let hold: UInt16

@@ -33,7 +33,7 @@ extension Instruction {
     /// - Parameters:
     ///   - id: a new id. Its debtor is the payer's bank.
     ///   - amount: what the payer pays, in minor units.
-    ///   - currency: that of the payer, as the numeric code of ISO 4217.
+    ///   - currency: the payer's currency, as the numeric code of ISO 4217.
     ///   - receiver: the provider's participant that is credited.
     ///   - order: what the payee gets for it.
     ///   - timeout: how long the provider may take. See ``timeout``.
@@ -65,7 +65,7 @@ extension Instruction {
     /// The destination leg of this source leg. It is derived from the source leg alone, so it is idempotent: a provider
     /// that has lost its state sends the same payment again, and pays once. `nil` = this is not a source leg.
     ///
-    /// - Parameter currency: that of the provider's participant.
+    /// - Parameter currency: the currency of the provider's participant.
     public func destinationLeg(in currency: UInt16) -> Instruction? {
         guard let order else { return nil }
         var destinationLeg = Instruction(

@@ -34,7 +34,7 @@ struct DayRow: BitwiseCopyable {
     var isClosing: Bool
     /// Whether the entry has written a slot of this day.
     var isWritten = false
-    /// These two belong to the `Day`, which lives longer than this row is used.
+    /// The ceilings and the sums belong to the `Day`, which lives longer than this row is used.
     let ceilings: Ceilings.Cells
     private let sums: Unmanaged<CapUsage>
 

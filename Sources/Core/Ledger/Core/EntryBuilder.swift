@@ -114,9 +114,11 @@ package struct EntryBuilder: ~Copyable {
 package struct EntrySequence: Hashable, Sendable {
     package private(set) var ledgerTime: WallTime
     package private(set) var nextOrdinal: Ordinal
-    /// The leader raises them to the directory's latest known windows, before it seals an entry.
+    /// The windows of the next entry. The leader raises them to the directory's latest known windows, before it seals
+    /// an entry.
     package var windows: WindowState
-    /// The leader raises it only while the open entry has no records, because their facts depend on it.
+    /// The horizon of the next entry. The leader raises it only while the open entry has no records, because their
+    /// facts depend on it.
     package var horizon: Ordinal
 
     package init(ledgerTime: WallTime, nextOrdinal: Ordinal, windows: WindowState, horizon: Ordinal = .zero) {

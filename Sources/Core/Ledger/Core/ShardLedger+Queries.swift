@@ -124,7 +124,7 @@ extension ShardLedger {
     /// until the source has applied the confirmation. During this time the right side contains the batch twice.
     /// `creditsInFlight(to:after:)` can leave out such batches.
     ///
-    /// After a restart of a stream, the sums are equal again when the destination has the totals of the source.
+    /// In a new epoch, the sums are equal again when the destination has the totals of the source.
     package func balances() -> [CurrencyBalance] {
         var totals: [CurrencyBalance] = []
         func add(_ currency: UInt16, _ change: (inout CurrencyBalance) -> Void) {

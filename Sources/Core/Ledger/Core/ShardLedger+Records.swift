@@ -59,7 +59,7 @@ extension ShardLedger {
         decisions.withUnsafeMutableBufferPointer { decisions in
             var start = 0
             while start < count {
-                // A block lies in one memtable.
+                // A block of records must not cross the end of a memtable.
                 let full = Int(memtables[memtables.count - 1].from.rawValue) + options.runRecords - Int(first.rawValue)
                 let end = min(start + RecordScratch.blockSize, count, full)
                 applyBlock(

@@ -164,7 +164,7 @@ extension ShardLedger {
         }
     }
 
-    /// Credits of one window that ended before they were in a batch, or of one batch that leaves again.
+    /// Credits of one window that ended before they were in a batch, or of one batch that is sent again.
     private func restoreWaiting(_ reader: inout WireReader, from first: WindowID) throws(WireError) -> [OpenCredit] {
         let credits = try reader.credits()
         guard let window = credits.first?.window, window >= first, window <= windowState.open,

@@ -7,8 +7,8 @@ package struct LedgerOptions: Hashable, Sendable {
     /// contains this number, and only a ledger with the same number can be restored from it.
     package var retainedClosedDays: Int
     package var checkpointIntervalBytes: Int
-    /// The bits of a fingerprint that are kept: all, except in tests that need two ids with the same fingerprint.
-    /// Such tests need 0 `ceilings`: an id above its ceiling is not compared with the keys in the runs.
+    /// The bits of a fingerprint that are kept: all, except in tests that need two ids with the same fingerprint. Such
+    /// tests need 0 `ceilings`: an id above its ceiling is not compared with the keys in the sorted runs.
     package var fingerprintMask: UInt64
     /// Ordinals in a memtable, and cells of ceilings for each open day.
     package var runRecords = Limits.runRecords
@@ -62,7 +62,7 @@ package final class ShardLedger {
     package let hashKey: SipHash
     /// The cluster's secret, from the first page of the directory that had it. Before that, no business day opens.
     package private(set) var secret = ClusterSecret.none
-    /// Has a meaning only after the shard has the secret.
+    /// Computes the fingerprints of ids. It is valid only after the shard has the secret.
     package private(set) var fingerprint: Fingerprint
 
     // Position in the log
@@ -78,7 +78,7 @@ package final class ShardLedger {
     /// A hash over all applied entries and their decisions. Each entry adds to the hash of the entries before. Two
     /// replicas that have applied the same index can compare their ledgers with this hash at almost no cost.
     package internal(set) var runningHash: UInt64 = 0
-    /// Of every epoch after 0 in which this shard has an entry, ascending.
+    /// The start of every epoch after 0 in which this shard has an entry, ascending.
     package internal(set) var epochStarts: [EpochStart] = []
 
     // Directory
@@ -118,7 +118,7 @@ package final class ShardLedger {
     // The index: see ShardLedger+Index.swift
     /// The horizon in the header of the last entry.
     package internal(set) var horizon = Ordinal.zero
-    /// Ascending, without a gap. The last one is open.
+    /// The memtables in ascending order, without a gap. The last one is open.
     package internal(set) var memtables = [Memtable(from: .zero, digest: 0, ceilings: nil)]
     /// The reserved slots, and the final slots of the memtables.
     let index = IndexPartition()

@@ -58,7 +58,7 @@ final class NumberTable {
         var value: UInt32
     }
 
-    /// What a loop needs for look-ups. After an insertion this reader is out of date, so take a new one.
+    /// A view for look-ups in hot loops. After an insertion this reader is out of date, so take a new one.
     struct Reader {
         let cells: UnsafeMutablePointer<Cell>
         let mask: Int

@@ -66,7 +66,7 @@ struct OutgoingStream {
     /// Closed batches that are not confirmed yet, oldest first. There are at most `Limits.maximumUnconfirmedBatches`.
     var unconfirmed: [CreditBatch] = []
     /// Credits of earlier windows that are in no batch yet, oldest window first. In a new epoch, the credits of each
-    /// batch that leaves again come before them.
+    /// batch that is sent again come before them.
     var waiting: [[OpenCredit]] = []
     /// Up to which window the credits are complete, as the last batch said.
     var completeThrough = WindowID.zero
@@ -74,7 +74,7 @@ struct OutgoingStream {
     var notifiedThrough = ParticipantID.highest
     var halt = StreamHalt.running
 
-    /// - Parameter credits: those of each unconfirmed batch. They leave again after the totals.
+    /// - Parameter credits: the credits of each unconfirmed batch. They are sent again after the totals.
     mutating func begin(_ epoch: Epoch, with credits: [[OpenCredit]]) {
         waiting = credits + waiting
         last = .start(of: epoch)

@@ -11,7 +11,7 @@ import SuanpanWire
 package struct EpochStart: WireStruct, Hashable {
     package var epoch = Epoch.zero
     package var nextOrdinal = Ordinal.zero
-    /// That of the last entry before the epoch.
+    /// The ledger time of the last entry before the epoch.
     package var ledgerTime = WallTime.zero
     /// The open window of the epoch's first entry.
     package var window = WindowID.zero
@@ -27,7 +27,7 @@ package struct EpochStart: WireStruct, Hashable {
 }
 
 extension ShardLedger {
-    /// That of the last applied entry's term.
+    /// The epoch of the last applied entry's term.
     package var epoch: Epoch { appliedTerm.epoch }
 
     /// The last point that this shard shares with the history in which a cursor of an older epoch was made.

@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-// A page can replace a record, but not delete one. So each block has a numbered row, and pages replace rows:
+// A page can replace a directory item, but not delete one. So each block has a numbered row, and pages replace rows:
 //
 //     block K    row 0 = K
 //     lift K     row 0 is empty
@@ -39,7 +39,7 @@ final class BlockTable {
     /// How many accounts of each participant may not pay, and may not be paid.
     private var stopped: [ParticipantID: (payers: Int, payees: Int)] = [:]
 
-    /// Without empty rows.
+    /// The number of blocks, not counting empty rows.
     var count: Int { numbers.count }
 
     func row(of key: Key) -> Int? { numbers[key] }

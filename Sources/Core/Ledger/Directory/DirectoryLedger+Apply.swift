@@ -87,8 +87,8 @@ extension DirectoryLedger {
         return DirectoryChangeReply(version: version)
     }
 
-    /// The record that a valid change leaves. Default and stand-in have changes of their own, so that an old copy of
-    /// the directory cannot end them.
+    /// The directory item that a valid change leaves. Default and stand-in have changes of their own, so that an old
+    /// copy of the directory cannot end them.
     private func resolved(_ change: DirectoryChange) -> DirectoryChange {
         switch change {
         case .participant(var new):
@@ -128,7 +128,7 @@ extension DirectoryLedger {
         }
     }
 
-    /// Whether this change is still the last change of its record.
+    /// Whether this change is still the last change of its directory item.
     func isCurrent(_ change: Change) -> Bool {
         switch change.table {
         case .participants: change.version == participants[change.position].version
@@ -151,7 +151,7 @@ extension DirectoryLedger {
         /// New participants, and known ones that change.
         var participants: [ParticipantID: Participant] = [:]
         var participantCount = 0
-        /// Only new ones.
+        /// The permissions that the directory did not have before.
         var permissions: Set<PermissionKey> = []
         var merchants: Set<MerchantID> = []
         var profiles = ProfileTable()

@@ -6,7 +6,7 @@ extension DirectoryLedger {
     ///
     /// A shard with cursor 0 always gets a page, even from an empty directory, because it needs the calendar.
     ///
-    /// - Parameter maxBytes: largest size of the page. The page has at least one record, even if this record is larger.
+    /// - Parameter maxBytes: largest size of the page. The page has at least one item, even if this item is larger.
     package func update(after cursor: DirectoryVersion, maxBytes: Int) -> DirectoryUpdate? {
         guard cursor < version || cursor == .zero else { return nil }
         var page = DirectoryUpdate(
@@ -43,7 +43,7 @@ extension DirectoryLedger {
         return CheckpointContent(state: encodeState())
     }
 
-    /// Encodes the state. The records are in order of version, so the bytes are the same after a restore.
+    /// Encodes the state. The directory's items are in order of version, so the bytes are the same after a restore.
     package func encodeState() -> Slab {
         var writer = WireWriter(reserving: 128 + history.count * 48)
         writer.u16(EntryHeader.schema)

@@ -42,9 +42,9 @@ package final class DirectoryLedger {
     let blocks = BlockTable()
     /// For each row of `blocks`, the version of its last change.
     var blockVersions: [DirectoryVersion] = []
-    /// In the order in which they were emptied.
+    /// The empty rows of `blocks`, in the order in which they were emptied.
     var emptyBlockRows: [Int] = []
-    /// Changes in order of version. If a record has changed again since, the earlier change is skipped.
+    /// Changes in order of version. If a directory item has changed again since, the earlier change is skipped.
     var history: [Change] = []
     var merchants = MerchantTable()
     var profiles = ProfileTable()

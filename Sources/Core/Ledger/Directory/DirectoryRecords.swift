@@ -49,11 +49,11 @@ package struct Versioned<Record: WireValue & Hashable>: WireValue, Hashable {
     }
 }
 
-/// One page of changes that the directory sends to a shard. It contains every record whose last change has a version
-/// above `after`, and at or below `through`.
+/// One page of changes that the directory sends to a shard. It contains every directory item whose last change has a
+/// version above `after`, and at or below `through`.
 ///
 /// A shard applies a page only if `after` is the shard's cursor. So a page that is lost, repeated or late does no harm.
-/// A page lacks the records that have changed again up to `newest`: they come with a later page. So the shard knows
+/// A page lacks the items that have changed again up to `newest`: they come with a later page. So the shard knows
 /// everything up to its cursor only when the cursor has reached the `newest` of every page before. This also holds if
 /// the pages come from several nodes, of which some are behind.
 package struct DirectoryUpdate: WireStruct, Hashable {

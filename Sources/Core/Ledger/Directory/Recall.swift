@@ -3,9 +3,9 @@ import SuanpanWire
 
 // After a loss, shards may know changes that the directory has lost. So in every new epoch, its leader *recalls* them:
 //
-//     RecallPage of each shard ──▶ Recall ──▶ directoryChange sections ──▶ epochBegins: each record gets a new version
+//     RecallPage of each shard ──▶ Recall ──▶ directoryChange sections ──▶ epochBegins: each item gets a new version
 //
-// Then every shard fetches every record again, and all agree. Until then the directory serves no pages.
+// Then every shard fetches every item again, and all agree. Until then the directory serves no pages.
 
 /// The section with which the directory begins the epoch of its entry's term.
 package struct EpochBegins: WireStruct, Hashable {
@@ -34,11 +34,11 @@ package struct RecallPage: WireStruct {
     static let maximumRecords = 4_096
 
     package var shard = ShardID.directory
-    /// The number of records on earlier pages.
+    /// The number of directory items on earlier pages.
     package var position = 0
     package var hasMore = false
     var facts = EpochBegins()
-    /// As in `ShardLedger`.
+    /// The shard's directory versions, as in `ShardLedger`.
     var version = DirectoryVersion.zero
     var cursor = DirectoryVersion.zero
     var newest = DirectoryVersion.zero
@@ -64,7 +64,7 @@ package struct RecallPage: WireStruct {
 extension ShardLedger {
     /// What a directory may lack that has kept everything up to `after`. All replicas give the same pages.
     package func recallPage(after: DirectoryVersion, from position: Int) -> RecallPage {
-        // Also records with lower versions may be unknown: the kept log may end with entries of a deposed leader.
+        // Also items with lower versions may be unknown: the kept log may end with entries of a deposed leader.
         var all: [Versioned<DirectoryChange>] = []
         for slot in accounts.slotsByID() {
             let row = accounts.rows[slot]
@@ -88,13 +88,13 @@ extension ShardLedger {
     }
 }
 
-/// Joins the pages of all shards. Of each record, the highest version counts.
+/// Joins the pages of all shards. Of each directory item, the highest version counts.
 package struct Recall {
     package private(set) var begins = EpochBegins()
     private var participants: [ParticipantID: Versioned<Participant>] = [:]
     private var permissions: [PermissionKey: Versioned<Permission>] = [:]
     private var calendar: (version: DirectoryVersion, overrides: CalendarOverrides)?
-    /// Those of the shard that has come furthest. If it was between two pages, it may lack some.
+    /// The blocks of the shard with the highest directory cursor. If it was between two pages, it may lack some.
     private var blocks = (shard: ShardID.directory, cursor: DirectoryVersion.zero, areAll: false, all: [AccountBlock]())
 
     package init() {}
@@ -157,7 +157,8 @@ extension DirectoryLedger {
         recallsAfter = nil
         book.begin(appliedTerm.epoch, begins.windows)
         if secret == .none { secret = begins.secret }
-        // Every page has the secret and the calendar. With this version there is one, also without records.
+        // Take a version, so that every shard fetches a page with the secret and the calendar, even if there are no
+        // items.
         version = version.next
         history = history.filter(isCurrent)
         for index in history.indices {

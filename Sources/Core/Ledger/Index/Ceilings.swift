@@ -1,13 +1,13 @@
 import SuanpanClearingModel
 
 /// For one business day, the highest sequences that have a final slot. An id above its ceiling is new, so a leader need
-/// not search the runs for it.
+/// not search the sorted runs for it.
 ///
 /// A sender is a debtor, an instructing participant and the note bit. Senders that hash to the same cell share a
 /// ceiling, which costs only time. The senders of one instructing participant use 1/32 of the cells, so nobody can
 /// raise the ceilings of all others. Without cells, every id is below its ceiling.
 final class Ceilings {
-    /// What a loop needs. It stays valid as long as the ceilings exist.
+    /// A view of the cells for hot loops. It stays valid as long as the ceilings exist.
     struct Cells: BitwiseCopyable {
         /// The highest sequence + 1; 0 = no sender of the cell has a slot.
         let base: UnsafeMutablePointer<UInt64>

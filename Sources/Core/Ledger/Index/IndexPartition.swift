@@ -30,7 +30,7 @@ package final class IndexPartition {
         var mask: UInt64
     }
 
-    /// What a loop needs for look-ups. It stays valid as long as the partition exists.
+    /// A view for look-ups in hot loops. It stays valid as long as the partition exists.
     struct Reader {
         let regions: UnsafeMutablePointer<Region>
         let regionOfPrefix: UnsafePointer<UInt8>

@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-/// What identifies a slot or a refund row, in memory and in runs.
+/// What identifies a slot or a refund row, in memory and in sorted runs.
 package struct IndexKey: Hashable, Sendable, BitwiseCopyable {
     package var fingerprint: UInt64
     /// The top bits of the item's word, in their place there: 8 more bits of an id's hash, or the 16 bits of the

@@ -3,8 +3,8 @@ import SuanpanWire
 
 /// What the records of one range of ordinals have written: their final slots, and the refund rows that they changed.
 ///
-/// When its last record is applied, a memtable never changes again, and becomes one run of each kind. Until these runs
-/// are durable and below the horizon, it stays in memory and in every checkpoint.
+/// When its last record is applied, a memtable never changes again, and becomes one sorted run of each kind. Until
+/// these runs are durable and below the horizon, it stays in memory and in every checkpoint.
 package final class Memtable {
     /// The slots are kept in slabs of about this size, which a checkpoint takes without a copy.
     private static let partBytes = 256 << 10
@@ -90,7 +90,7 @@ package final class Memtable {
         }
     }
 
-    /// Its part of a checkpoint. docs/reference/entries.md, "State", describes the bytes.
+    /// The memtable's part of a checkpoint. docs/reference/entries.md, "State", describes the bytes.
     func encoded() -> [Slab] {
         let slots = items(.ids)
         var head = WireWriter()

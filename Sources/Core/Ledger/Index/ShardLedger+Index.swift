@@ -6,7 +6,7 @@ package struct IndexHit: Hashable, Sendable {
     package var outcome: Outcome
 }
 
-/// Finds a key in the runs that cover these ordinals; `nil` if they do not have it.
+/// Finds a key in the sorted runs that cover these ordinals; `nil` if they do not have it.
 package typealias RunFinder = (RunKind, IndexKey, Range<Ordinal>) -> IndexItem?
 
 // Where the slots and refund rows are (docs/internals/decisions/0034-runs.md):
@@ -36,7 +36,7 @@ extension ShardLedger {
     package var indexBytes: Int { index.byteCount }
 
     /// Moves the border up to `ordinal`, but not beyond the horizon.
-    /// - Precondition: this replica's runs are durable up to `ordinal`.
+    /// - Precondition: this replica's sorted runs are durable up to `ordinal`.
     package func release(below ordinal: Ordinal) {
         while memtables.count > 1, memtables[1].from <= min(ordinal, horizon) { memtables.removeFirst() }
         index.floor = border
@@ -62,7 +62,7 @@ extension ShardLedger {
     /// id with the same key, so read the record and compare the ids. `nil` proves nothing if `isExpired` is true for
     /// the day of the id.
     ///
-    /// - Parameter isBlind: searches the runs even if memory has the id, so that the time reveals nothing.
+    /// - Parameter isBlind: searches the sorted runs even if memory has the id, so that the time reveals nothing.
     package func lookup(_ id: TransactionID, isBlind: Bool = false, in runs: RunFinder) -> IndexHit? {
         guard let day = keptDay(id.day) else { return nil }
         let key = fingerprint.key(id)

@@ -22,7 +22,7 @@ extension ShardLedger {
         case .resumption(let resumption): decide(resumption, record.fact)
         // The index makes the first claim the only one.
         case .claim: .noted
-        // Its payment has not come. This outcome is not stored, so the id stays free.
+        // The payment that the inquiry asks about has not arrived. This outcome is not stored, so the id stays free.
         case .inquiry: .notReserved
         case .deposit, .withdrawal: decideCash(record.view.instruction)
         case .queryOrVoid: .voided

@@ -19,7 +19,7 @@ struct RefundSum: BitwiseCopyable {
     var refunded: UInt64 = 0
 }
 
-/// A sum as memtables and runs have it, in 32 bytes.
+/// A sum as memtables and sorted runs have it, in 32 bytes.
 struct RefundRow: BitwiseCopyable {
     var fingerprint: UInt64 = 0
     /// The ordinal of the last change (48), and the day of the original (16).
@@ -33,7 +33,7 @@ struct RefundRow: BitwiseCopyable {
     }
 }
 
-/// What the state has of refunds. The rows themselves are in the memtables and runs.
+/// What the state has of refunds. The rows themselves are in the memtables and sorted runs.
 struct RefundSums {
     /// An original, and the participant that refunds it. Nobody else can send its refunds. A participant that was not
     /// paid may claim anything: it has a row of its own.

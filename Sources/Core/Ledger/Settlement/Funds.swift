@@ -34,7 +34,7 @@ extension Funds: WireStruct {
 }
 
 extension AccountTable {
-    /// Nothing for the participants of other shards.
+    /// The funds of a participant. They are all zero if it belongs to another shard.
     func funds(of slot: Int) -> Funds {
         let row = Int(rows[slot].fundsRow)
         return row < 0 ? .blank : funds[row]

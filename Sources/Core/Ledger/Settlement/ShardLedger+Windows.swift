@@ -99,8 +99,8 @@ extension ShardLedger {
         while settledThrough < min(closedThrough, windowState.settled) { settleNext() }
     }
 
-    /// O(participants of the shard), however many windows wait for their settlement. After an outage of another shard,
-    /// one entry may close dozens of them.
+    /// Closes the next window. O(participants of the shard), however many windows wait for their settlement. After an
+    /// outage of another shard, one entry may close dozens of them.
     private func closeNext() {
         let window = closedThrough.next
         let offset = offset(of: window)

@@ -4,7 +4,7 @@ import SuanpanWire
 /// What the directory has decided about the settlement windows.
 struct WindowBook: WireStruct {
     private(set) var windows = WindowState.first
-    /// Of the window that was settled last; 0 = none was.
+    /// The digest of the window that was settled last; 0 = none was.
     private(set) var digest: UInt64 = 0
     /// How often the leader cuts off by itself; 0 = never.
     private(set) var scheduleSeconds: UInt32 = 0

@@ -33,7 +33,7 @@ struct ShardCheckpoints {
         self.cluster = cluster
     }
 
-    /// Adds a checkpoint that recovery found. It must be older than all checkpoints that were added before.
+    /// Adds a checkpoint that log replay found. It must be older than all checkpoints that were added before.
     mutating func found(_ info: CheckpointInfo) { infos.append(info) }
 
     func last(before entry: LogIndex) -> CheckpointInfo? { infos.first { $0.index < entry } }
@@ -85,7 +85,7 @@ struct ShardCheckpoints {
         disk.emit(.sync(file), .background, .checkpointWritten(shard))
     }
 
-    /// Turns a whole snapshot into a checkpoint.
+    /// Turns a completely received snapshot into a checkpoint.
     mutating func complete(_ snapshot: IncomingSnapshot, at head: SnapshotHead, _ disk: inout DiskRequests) {
         let info = info(at: head, isSnapshot: true)
         begin(CheckpointHeader(info: info, sections: snapshot.sections), in: snapshot.file, &disk)

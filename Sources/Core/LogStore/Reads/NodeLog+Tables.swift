@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanRaft
 import SuanpanWire
 
-/// What the header of an entry's record says.
+/// What the header of an entry's log record says.
 package enum EntryLookUp: Equatable, Sendable {
     case found(Term, checksum: UInt32)
     /// The log is reading the table with the header. Ask again later.
@@ -26,7 +26,7 @@ extension NodeLog {
             loadTable(of: extent.segment)
             disk.drain(to: &ops)
         }
-        // A staged record may have replaced the entry.
+        // A staged log record may have replaced the entry.
         if case .found(let term, _) = result, logs[slot].tail.term(at: index) ?? term != term { return .notFound }
         return result
     }

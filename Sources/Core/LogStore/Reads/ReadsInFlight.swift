@@ -5,7 +5,7 @@ import SuanpanWire
 struct ReadRequest {
     enum Content {
         case entries(from: LogIndex, maxBytes: Int)
-        /// Entries too, but from the one that contains this payment.
+        /// Entries, beginning with the one that contains this payment.
         case past(Ordinal, maxBytes: Int)
         case records(ArraySlice<Ordinal>)
     }
@@ -81,7 +81,7 @@ struct ReadsInFlight {
         return beginsLoading(address)
     }
 
-    /// The same, if nobody needs an event when it is in memory.
+    /// Like `wait`, for a caller that needs no event when the data is in memory.
     mutating func beginsLoading(_ address: LogAddress) -> Bool {
         guard waiting[address] == nil else { return false }
         waiting[address] = []

@@ -2,21 +2,21 @@ import SuanpanFileFormats
 
 /// What the files say about the end of the log. Two rules tell a lost end from a crash, without any further sync:
 ///
-/// - A segment has its whole size on disk before it gets its name. So no crash makes it short.
+/// - A segment has its full size on disk before it gets its name. So no crash makes it short.
 /// - A segment is sealed only while the spare is on disk, and the spare then becomes the next segment. So after a
 ///   crash, a sealed segment is followed by the one or by the other.
 enum LogEnding: Equatable {
-    /// The log goes on in its newest segment.
+    /// The log continues in its newest segment.
     case open
     /// The newest segment has lost only space that was not used yet.
     case short
     /// The node has stopped between the seal and the renaming of the spare, whose file has this size.
     case sealed(spareSize: Int)
-    /// Records may be gone. The log leaves the newest segment as it is, and goes on in the one with this number. So
-    /// every start sees the loss, until a batch in that segment has made the replicas' fences durable.
+    /// Log records may be gone. The log leaves the newest segment as it is, and continues in the one with this number.
+    /// So every start sees the loss, until a batch in that segment has made the replicas' fences durable.
     case lost(next: UInt64)
 
-    /// - Parameter spare: the header of the spare, if that file is there and has its whole size.
+    /// - Parameter spare: the header of the spare, if that file is there and has its full size.
     init(_ newest: SegmentReader, _ resolution: Resolution, spare: FileHeader?) {
         let next = newest.number + 1
         let isSealed = newest.sealedAt ?? 0 >= resolution.end

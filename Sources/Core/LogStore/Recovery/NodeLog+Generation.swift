@@ -1,7 +1,7 @@
 import SuanpanFileFormats
 import SuanpanWire
 
-/// The start of the log: recovery, then the first write batch of a new generation.
+/// The start of the log: log replay, then the first write batch of a new generation.
 ///
 /// A generation is the time from one start of the node to the next. Each generation has its own number. This number is
 /// on disk, in the identity file, before the log writes the first batch of the generation. Each batch number contains
@@ -20,14 +20,14 @@ extension NodeLog {
         /// The first batch of this generation is not durable yet. The owner gets these events as soon as it is.
         case opening([LogEvent])
         case running
-        /// Recovery, a write or a sync failed. The log reports nothing as durable any more.
+        /// Log replay, a write or a sync failed. The log reports nothing as durable any more.
         case failed
     }
 
     var isRunning: Bool { if case .running = phase { true } else { false } }
     var hasFailed: Bool { if case .failed = phase { true } else { false } }
 
-    /// Starts recovery, which ends with the event `.recovered` or `.recoveryFailed`.
+    /// Starts log replay, which ends with the event `.recovered` or `.recoveryFailed`.
     package mutating func recover(_ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         guard case .closed = phase else { preconditionFailure("recovered twice") }
@@ -83,13 +83,13 @@ extension NodeLog {
             disk.emit(.preallocate(.segment(active.number), bytes: UInt64(active.size)), .write, .logWrite)
             segments.note(fileSize: active.size, of: active.number)
         }
-        // Recovery may have read bytes that were only in the page cache, because the process before died before its
+        // Log replay may have read bytes that were only in the page cache, because the process before died before its
         // sync. Sync them now, before the log relies on them.
         disk.emit(.sync(.segment(active.number)), .write, .recoveredSynced)
     }
 
     mutating func startGeneration() {
-        // Everything that recovery found is durable.
+        // Everything that log replay found is durable.
         batches.synced = active.address
         active.opening = WriteBatchHeader.generationOpeningFlag
         if active.end == FileHeader.bytes { active.opening |= WriteBatchHeader.segmentOpeningFlag }
@@ -104,7 +104,7 @@ extension NodeLog {
         advanceRoll()
     }
 
-    /// The first batch of this generation is durable, and the log takes appends from now on. If recovery truncated a
+    /// The first batch of this generation is durable, and the log takes appends from now on. If log replay truncated a
     /// torn tail, this batch has overwritten the beginning of the tail, so the truncation is durable too.
     mutating func generationOpened(_ events: inout [LogEvent]) {
         guard case .opening(let found) = phase else { return }

@@ -26,7 +26,7 @@ final class Recovery {
     /// The newest segment. Its number is 0 if the directory never had a log.
     private(set) var active = ActiveSegment()
     private(set) var ending = LogEnding.open
-    /// The header of the spare segment, if that file is there and has its whole size.
+    /// The header of the spare segment, if that file is there and has its full size.
     private(set) var spare: FileHeader?
     private var spareSize: Int?
     /// The number of the last batch, and the highest generation that any file names.
@@ -38,7 +38,7 @@ final class Recovery {
     private let owner: NodeIdentity
     private let slots: ShardSlots
     private var step = Step.listing
-    /// The files that recovery still has to read, in order. The first of them is being read now.
+    /// The files that log replay still has to read, in order. The first of them is being read now.
     private var checkpointFiles: [(shard: ShardID, index: LogIndex, size: UInt64)] = []
     private var segmentFiles: [(number: UInt64, size: Int)] = []
     private var reader: SegmentReader?

@@ -37,7 +37,7 @@ struct SegmentReader {
     private(set) var isTableDamaged = false
 
     var number: UInt64 { scan.number }
-    /// The size that the file should have, and the one that it has.
+    /// The size that the file should have, and the one that it really has.
     var size: Int { scan.size }
     let fileSize: Int
     /// Where the batches end, according to the footer; `nil` = it has none.
@@ -60,7 +60,7 @@ struct SegmentReader {
     /// `patchwork` contains the blocks that were read so far.
     private var isPatching = false
     private var patchwork: [UInt8] = []
-    /// Regions without a valid batch header in which the reader still has to look for records.
+    /// Regions without a valid batch header in which the reader still has to look for log records.
     private var regions: [Resolution.Region] = []
 
     /// - Parameters:

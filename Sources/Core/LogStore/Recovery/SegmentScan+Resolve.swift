@@ -7,7 +7,7 @@ struct Resolution {
     /// Where the next batch goes: the end of the last batch that belongs to the log.
     var end = FileHeader.bytes
     var lastBatch: UInt64
-    /// Regions without a valid batch header. The reader still has to look for records in them.
+    /// Regions without a valid batch header. The reader still has to look for log records in them.
     var regions: [Region] = []
     var isDamaged = false
     /// Whether a later batch begins at `end` or behind it.
@@ -78,8 +78,8 @@ extension SegmentScan {
         result.lastBatch = header.number
     }
 
-    /// Returns the records of a batch in log order, with a mark at each position where records were lost. The replay
-    /// needs the exact position, because a commit hint behind it proves nothing about the entries before it.
+    /// Returns the log records of a batch in log order, with a mark at each position where records were lost. The
+    /// replay needs the exact position, because a commit hint behind it proves nothing about the entries before it.
     private func items(_ records: [ScannedRecord?], lost: LogItem) -> [LogItem] {
         var items: [LogItem] = []
         var isMarked = false
@@ -90,7 +90,8 @@ extension SegmentScan {
         return items
     }
 
-    /// Handles a region that has no valid batch header, but was on disk once. Keeps the records that were found there.
+    /// Handles a region that has no valid batch header, but was on disk once. Keeps the log records that were found
+    /// there.
     private func lose(from offset: Int, to later: WriteBatchHeader, _ result: inout Resolution) {
         let count = later.address.offset - offset
         result.isDamaged = true

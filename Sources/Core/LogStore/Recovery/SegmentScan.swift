@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanWire
 
-/// A record that recovery found in the batches or in the table of a segment.
+/// A log record that log replay found in the batches or in the table of a segment.
 struct ScannedRecord {
     var header: RecordHeader
     /// Whether the payload has the right checksum.
@@ -14,21 +14,21 @@ struct ScannedRecord {
 /// A batch whose header is valid.
 struct ScannedBatch {
     var header: WriteBatchHeader
-    /// The records in log order. `nil` stands for a record whose header cannot be read.
+    /// The log records in log order. `nil` stands for a record whose header cannot be read.
     var records: [ScannedRecord?]
 
     var isWhole: Bool { records.allSatisfy { $0?.isWhole == true } }
 
-    /// Whether an undamaged record with a payload stands behind a damaged record.
+    /// Whether an undamaged log record with a payload stands behind a damaged record.
     var hasWholeRecordBehindTorn: Bool {
         records.drop { $0?.isWhole == true }.contains { $0.map { $0.isWhole && $0.header.payloadLength > 0 } ?? false }
     }
 }
 
-/// The records that were found in a region without a valid batch header.
+/// The log records that were found in a region without a valid batch header.
 struct Salvage {
-    /// The records in log order, up to the last one that was found. `nil` stands for a record whose header cannot be
-    /// read.
+    /// The log records in log order, up to the last one that was found. `nil` stands for a record whose header cannot
+    /// be read.
     var records: [ScannedRecord?]
     /// Where the last payload ends. `nil` if the region may have had more records than those that were found.
     var end: Int?
@@ -37,7 +37,7 @@ struct Salvage {
 /// A part of a segment's content. The parts come in log order.
 enum LogItem {
     case record(ScannedRecord)
-    /// Records were lost at `offset`. They may belong to all shards in `shards`. Hard states of the shards in
+    /// Log records were lost at `offset`. They may belong to all shards in `shards`. Hard states of the shards in
     /// `hardShards` may be among them.
     case damage(offset: Int, shards: ShardSet, hardShards: ShardSet)
 }
@@ -60,7 +60,7 @@ struct SegmentScan {
     let owner: NodeIdentity
     /// The batches that were found, in file order.
     private(set) var batches: [ScannedBatch] = []
-    /// Records from regions without a valid batch header. The key is the offset of the region.
+    /// Log records from regions without a valid batch header. The key is the offset of the region.
     private(set) var salvaged: [Int: Salvage] = [:]
 
     static let window = Layout.maximumBatchBytes
@@ -117,8 +117,8 @@ struct SegmentScan {
             header: record, isWhole: isWhole, payload: isWhole && record.wantsPayload ? Slab(copying: payload) : nil)
     }
 
-    /// Looks for records in a region whose batch header is damaged. The record headers can still be found, because they
-    /// always begin `WriteBatchHeader.size` bytes behind the start of a batch.
+    /// Looks for log records in a region whose batch header is damaged. The record headers can still be found, because
+    /// they always begin `WriteBatchHeader.size` bytes behind the start of a batch.
     mutating func salvage(_ bytes: UnsafeRawBufferPointer, at offset: Int) {
         var records: [ScannedRecord?] = []
         var batch: UInt64?

@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanRaft
 import SuanpanWire
 
-/// A membership record in the log. `payload` is `nil` if recovery still has to read the membership.
+/// A membership record in the log. `payload` is `nil` if log replay still has to read the membership.
 struct FoundMembership {
     var segment: UInt64
     var header: RecordHeader
@@ -12,7 +12,7 @@ struct FoundMembership {
     var isStart: Bool { header.kind == .logStart }
 }
 
-/// Replays the records of one shard in log order, and rebuilds the shard's log.
+/// Replays the log records of one shard in log order, and rebuilds the shard's log.
 ///
 /// Each entry contains the term of the entry before it. Each segment and each generation begins with a record that
 /// names the shard's last entry. So the next record behind damage shows what was lost: entries are missing, or a term
@@ -43,7 +43,7 @@ struct ShardReplay {
         checkpoints = ShardCheckpoints(shard, cluster: cluster)
     }
 
-    /// Records of the shard were lost at `address`. `withHardState` says whether a hard state may be among them.
+    /// Log records of the shard were lost at `address`. `withHardState` says whether a hard state may be among them.
     mutating func lost(at address: LogAddress, withHardState: Bool) {
         isEndSuspect = true
         if trusted == nil { trusted = tail.hard.commit }
@@ -51,7 +51,7 @@ struct ShardReplay {
         damage = address
     }
 
-    /// Replays the next record.
+    /// Replays the next log record.
     mutating func take(_ record: ScannedRecord, segment: UInt64) {
         let header = record.header
         let address = LogAddress(segment: segment, offset: Int(header.payloadOffset))
@@ -75,12 +75,12 @@ struct ShardReplay {
         }
     }
 
-    /// Replays a row of a summary, and its followers.
+    /// Replays a row of a summary, and the later entries of its stretch.
     mutating func take(stretch row: RecordHeader, segment: UInt64) {
         take(ScannedRecord(header: row, isWhole: !row.isUnreadable), segment: segment)
         let last = row.lastOfStretch
         guard last > row.index else { return }
-        // Followers of an entry only extend the log. Repairs below the start only make entries readable.
+        // The later entries of a stretch only extend the log. Repairs below the start only make entries readable.
         if row.kind == .entry ? row.index > tail.start.index : last <= tail.start.index {
             tail.extend(to: last, row.term)
             index.place(after: row.index, through: last)
@@ -124,7 +124,7 @@ struct ShardReplay {
         noteMembership(record, segment)
     }
 
-    /// Sets the term of `entry`. If the log has another term there, it has the wrong entry, because the record that
+    /// Sets the term of `entry`. If the log has another term there, it has the wrong entry, because the log record that
     /// replaced this entry was lost. The entry then becomes a hole.
     private mutating func correct(_ entry: LogIndex, _ term: Term) {
         guard entry > tail.start.index, tail.term(at: entry) != term else { return }
@@ -139,7 +139,7 @@ struct ShardReplay {
         let lastTerm = Term(header.previousTerm)
         if header.index >= tail.start.index {
             let start = LogStart(index: header.index, term: header.term)
-            // The record names the last entry of the log. This shows whether the writer kept the entries above the
+            // The log record names the last entry of the log. This shows whether the writer kept the entries above the
             // start.
             let agrees = tail.last >= header.index && tail.term(at: header.index) == header.term
             if last > header.index || agrees {
@@ -203,9 +203,9 @@ struct ShardReplay {
         configurations.removeAll { $0.index >= entry }
     }
 
-    /// The next record says that `entry` has the term `term`. If the log has another term there, a truncation and the
-    /// new entries after it were lost. Then every entry that is not known to be committed may be wrong. These entries
-    /// become holes, and the replica fetches them from a peer.
+    /// The next log record says that `entry` has the term `term`. If the log has another term there, a truncation and
+    /// the new entries after it were lost. Then every entry that is not known to be committed may be wrong. These
+    /// entries become holes, and the replica fetches them from a peer.
     private mutating func agree(at entry: LogIndex, _ term: Term) {
         guard entry > tail.start.index, tail.term(at: entry) != term else { return }
         distrust(through: entry)
@@ -216,14 +216,14 @@ struct ShardReplay {
 
     // MARK: - Memberships
 
-    /// Uses the memberships whose payloads are in memory. Returns the memberships that recovery still has to read.
+    /// Uses the memberships whose payloads are in memory. Returns the memberships that log replay still has to read.
     mutating func takeMemberships() -> [FoundMembership] {
         let found = (start.map { [$0] } ?? []) + configurations
         for membership in found { if let payload = membership.payload { take(membership, payload) } }
         return found.filter { $0.payload == nil }
     }
 
-    /// Uses a membership that recovery has read. `payload` is `nil` if the payload is damaged.
+    /// Uses a membership that log replay has read. `payload` is `nil` if the payload is damaged.
     mutating func take(_ found: FoundMembership, _ payload: Slab?) {
         guard let payload else {
             damage = LogAddress(segment: found.segment, offset: Int(found.header.payloadOffset))
@@ -240,8 +240,8 @@ struct ShardReplay {
 
     // MARK: - The end of replay
 
-    /// Finishes the replay after the last record. Sets the fence if damage remains, and uses what the newest checkpoint
-    /// proves.
+    /// Finishes the replay after the last log record. Sets the fence if damage remains, and uses what the newest
+    /// checkpoint proves.
     mutating func finishReplay() {
         // If the membership of the log's start could not be read, use the membership in a checkpoint of the same entry.
         if tail.start.membership == .empty,

@@ -3,7 +3,7 @@ import SuanpanFileFormats
 import SuanpanLedger
 import SuanpanWire
 
-/// Writes one run, from a memtable or from the runs of the level below.
+/// Writes one sorted run, from a memtable or from the runs of the level below.
 ///
 /// ```
 /// steps ──▶ temporary file ──▶ sync ──▶ rename ──▶ sync of the directory ──▶ the set has the run

@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanWire
 
-/// A run that this replica has, or wants to have.
+/// A sorted run that this replica has, or wants to have.
 final class Run {
     let name: RunName
     let format: RunBlocks
@@ -13,7 +13,7 @@ final class Run {
     var filter: RunFilter?
     /// Whether it was merged or has expired. A read may then find no file.
     var isRetired = false
-    /// The next repair begins no earlier.
+    /// The earliest time at which the next repair may begin.
     var repairAfter = MonotonicTime(0)
 
     init(_ name: RunName, cluster: ClusterID) {
@@ -22,7 +22,7 @@ final class Run {
     }
 }
 
-/// What the runs report to their owner.
+/// What the sorted runs report to their owner.
 package enum RunEvent: Sendable {
     case damaged(RunName, reason: String)
     /// The run is sound, after this many bytes came from peers.
@@ -32,7 +32,7 @@ package enum RunEvent: Sendable {
     case decidedTwice(RunName, ids: Int)
 }
 
-/// The disk operations of all runs of a node, and what happens when each completes.
+/// The disk operations of all sorted runs of a node, and what happens when each completes.
 final class RunDisk {
     /// The ids of the log's operations stay below this one.
     static let firstID: UInt64 = 1 << 63

@@ -2,7 +2,8 @@ import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanWire
 
-/// Turns outcomes and items into the blocks of a run. It keeps only the filter and the blocks that nobody has taken.
+/// Turns outcomes and items into the blocks of a sorted run. It keeps only the filter and the blocks that nobody has
+/// taken.
 package final class RunEncoder {
     private(set) var header: RunHeader
     let filter: RunFilter

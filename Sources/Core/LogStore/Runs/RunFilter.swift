@@ -30,9 +30,9 @@ final class FilterMemory {
     }
 }
 
-/// The Bloom filter of a run, in memory as on disk. A key has one bit in each word of one cache line (Putze, Sanders
-/// and Singler, "Cache-, hash- and space-efficient Bloom filters", WEA 2007). The line follows from the top bits of the
-/// fingerprint, so a run's items fill the filter from front to back.
+/// The Bloom filter of a sorted run, in memory as on disk. A key has one bit in each word of one cache line (Putze,
+/// Sanders and Singler, "Cache-, hash- and space-efficient Bloom filters", WEA 2007). The line follows from the top
+/// bits of the fingerprint, so a run's items fill the filter from front to back.
 ///
 /// The filter is only a cache. It is loaded in pieces, and a piece that is not loaded says "maybe".
 final class RunFilter {
@@ -40,7 +40,7 @@ final class RunFilter {
     static let linesPerBlock = 63
     static let blocksPerPiece = 64
 
-    /// What a loop needs. It stays valid as long as the filter exists.
+    /// A view for look-ups in hot loops. It stays valid as long as the filter exists.
     struct Reader {
         let pieces: UnsafeMutablePointer<UnsafeMutableRawPointer?>
         let lines: UInt64

@@ -9,8 +9,9 @@ extension RunKind {
     var itemsPerPage: Int { self == .ids ? 255 : 127 }
 }
 
-/// Checks and completes the blocks of one run. Every block has its own checksum, which also covers the run's name and
-/// the block's position. So a block that is misplaced or foreign is damaged, and any peer can replace any block.
+/// Checks and completes the blocks of one sorted run. Every block has its own checksum, which also covers the run's
+/// name and the block's position. So a block that is misplaced or foreign is damaged, and any peer can replace any
+/// block.
 struct RunBlocks {
     static let size = 4_096
     /// Checksum (32), number of items (32), block number (64).
@@ -56,7 +57,7 @@ struct RunBlocks {
     }
 }
 
-/// Block 0 of a run, and where the other blocks are. docs/reference/log.md describes the bytes.
+/// Block 0 of a sorted run, and where the other blocks are. docs/reference/log.md describes the bytes.
 ///
 ///     header │ outcomes, of ids only │ filter │ home pages │ pages that the last home page has spilled into
 struct RunHeader {

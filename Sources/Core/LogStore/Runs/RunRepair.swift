@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanWire
 
-/// Goes through a run that is not sound, and replaces each wrong or missing block by that of a peer.
+/// Goes through a sorted run that is not sound, and replaces each wrong or missing block by that of a peer.
 ///
 /// ```
 /// read own blocks ──▶ all right ──────────────────────────────▶ next blocks ──▶ … ──▶ sync, header, sync ──▶ sound

@@ -4,7 +4,7 @@ import SuanpanLedger
 import SuanpanWire
 
 extension RunSet {
-    /// What the runs can say about a key without the disk.
+    /// What the sorted runs can say about a key without the disk.
     package enum Probe {
         case absent
         case needsRead

@@ -2,11 +2,11 @@ import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanLedger
 
-/// The runs of one shard and one kind. It decides which of them count, and which to write, merge and remove.
+/// The sorted runs of one shard and one kind. It decides which of them count, and which to write, merge and remove.
 ///
 /// Runs are aligned, so two of them either lie apart, or one contains the other.
 package final class RunSet {
-    /// What of the ledger decides which runs are needed.
+    /// The values of the ledger that decide which sorted runs are needed.
     private struct Position: Equatable {
         /// Runs that end here or earlier have expired. Those that end at `firstFiltered` or earlier need no filter.
         var firstKept = Ordinal.zero
@@ -36,12 +36,13 @@ package final class RunSet {
     private(set) var runs: [Run] = []
     private var position = Position()
     private var isChanged = true
-    /// The sound runs that count, and the kept ordinals that they do not cover. Both ascend.
+    /// The sorted runs that are sound and belong to the ledger's history, and the kept ordinals that they do not cover.
+    /// Both ascend.
     private(set) var sound: [Run] = []
     private var gaps: [Range<Ordinal>] = []
-    /// The other runs that count. Their intact blocks are used in the gaps.
+    /// The sorted runs of the ledger's history that are not sound. Their intact blocks are used in the gaps.
     private var damaged: [Run] = []
-    /// They cover the kept ordinals up to `end`, the newest first.
+    /// These spans cover the kept ordinals up to `end`, the newest first.
     private(set) var spans: [Span] = []
     private(set) var searched: [Run] = []
     /// For each level, the run that is being written, its size, and when the next may begin after a failure.

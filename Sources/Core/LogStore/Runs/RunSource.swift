@@ -56,7 +56,7 @@ final class MemtableSource: RunSource {
     }
 }
 
-/// The items of some neighbouring runs. Each step takes from all of them the items below one fingerprint.
+/// The items of some neighbouring sorted runs. Each step takes from all of them the items below one fingerprint.
 final class MergeSource: RunSource {
     /// A step takes at most about this many items of each input. An input is read further when it has fewer than twice
     /// as many in memory.

@@ -3,8 +3,8 @@ import SuanpanFileFormats
 import SuanpanLedger
 import SuanpanWire
 
-/// The runs of a node, for all its shards (docs/internals/decisions/0034-runs.md). Like the log, it never touches the
-/// disk itself: it emits disk operations and takes their results.
+/// The sorted runs of a node, for all its shards (docs/internals/decisions/0034-runs.md). Like the log, it never
+/// touches the disk itself: it emits disk operations and takes their results.
 ///
 /// ```
 ///  memtable ──▶ RunBuild ──▶ run ──▶ RunBuild merges 8 ──▶ run ──▶ … ──▶ removed with its last day
@@ -12,7 +12,7 @@ import SuanpanWire
 ///  a peer's name ──▶ RunRepair ◀┘
 /// ```
 package final class RunStore {
-    /// Tests use smaller ones. All replicas of a shard need the same.
+    /// Sizes and limits of sorted runs. Tests use smaller ones. All replicas of a shard need the same values.
     package struct Options: Hashable, Sendable {
         package var fanIn = Limits.runFanIn
         package var levels = Limits.runLevels
@@ -26,7 +26,7 @@ package final class RunStore {
 
     let disk: RunDisk
     private let options: Options
-    /// Two for each shard.
+    /// Two sets for each shard: one of ids, and one of refunds.
     let sets: [RunSet]
     private let slots: ShardSlots
     private var nextSet = 0
@@ -47,7 +47,7 @@ package final class RunStore {
         }
     }
 
-    /// The waiting closures refer to the disk.
+    /// Breaks a reference cycle: the waiting closures refer to `disk`.
     deinit { disk.waiting = [:] }
 
     package func set(_ kind: RunKind, of shard: ShardID) -> RunSet? {

@@ -12,9 +12,9 @@ struct ActiveSegment {
     private(set) var end = 0
     /// The flags of the next batch, if this batch has to begin with an opening. Otherwise 0.
     var opening: UInt16 = 0
-    /// How recovery has found it.
+    /// How the log ended in this segment, according to log replay.
     var ending = LogEnding.open
-    /// The headers of all records in the segment.
+    /// The headers of all log records in the segment.
     private var table = WireWriter()
     private var tableFlags: UInt32 = 0
 
@@ -34,15 +34,15 @@ struct ActiveSegment {
         return end + Layout.aligned(bytes) + Layout.aligned(table + SegmentSummary.reserve(segmentBytes: size)) <= size
     }
 
-    /// Adds a batch at `address`. `headers` are the headers of its records.
+    /// Adds a batch at `address`. `headers` are the headers of its log records.
     mutating func append(length: Int, headers: UnsafeRawBufferPointer) {
         table.raw(headers)
         end += length
         opening = 0
     }
 
-    /// The footer, or `nil` if the batches left no room for the table. Marks for lost records may have made the table
-    /// too long.
+    /// The footer, or `nil` if the batches left no room for the table. Marks for lost log records may have made the
+    /// table too long.
     func footer(cluster: ClusterID, lastBatch: UInt64) -> TableFooter? {
         guard tableStart >= end else { return nil }
         return TableFooter(

@@ -4,7 +4,7 @@ import SuanpanClearingModel
 /// removed when the new starts are durable.
 struct Expiry {
     var through: UInt64
-    /// The new log starts are durable when this record is durable.
+    /// The new log starts are durable when this log record is durable.
     var after: LogSequence
     var isRemoving = false
 }

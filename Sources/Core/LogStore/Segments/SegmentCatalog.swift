@@ -30,7 +30,8 @@ struct SegmentCatalog {
         var index: LogIndex
     }
 
-    /// More than a replica needs at one time to compare itself with all its peers.
+    /// How many results of `lookUp` are kept for each shard: more than a replica needs at one time to compare itself
+    /// with all its peers.
     private static let foundRowsPerShard = 64
 
     /// The oldest segment is the first, and the active segment is the last.
@@ -60,8 +61,8 @@ struct SegmentCatalog {
         }
     }
 
-    /// Adds a record to the newest segment. `isReadable` says whether the payload can be read back. `last` is the last
-    /// entry that a row of a summary stands for.
+    /// Adds a log record to the newest segment. `isReadable` says whether the payload can be read back. `last` is the
+    /// last entry that a row of a summary stands for.
     mutating func add(_ record: RecordHeader, slot: Int, isReadable: Bool = true, last: LogIndex? = nil) {
         let newest = infos.count - 1
         let highest = infos[newest].highest[slot]

@@ -14,7 +14,7 @@ struct SegmentSummary {
     /// The summary ends right before the table, with the number of its rows and a checksum.
     static let trailerBytes = 8
 
-    /// The rows in log order. `batch` is the number of a row's followers.
+    /// The rows in log order. `batch` is the number of further entries in a row's stretch.
     private(set) var rows: [RecordHeader] = []
 
     /// The room that a segment keeps for its summary. A segment whose summary needs more may have to do without.

@@ -17,7 +17,7 @@ final class SegmentTable {
         return records.count == bytes.count / RecordHeader.size ? records : nil
     }
 
-    /// Adds the next record in log order.
+    /// Adds the next log record in log order.
     func add(_ record: RecordHeader, slot: Int) {
         switch record.kind {
         case .entry, .repair:

@@ -5,7 +5,7 @@ import SuanpanWire
 /// The last 64 bytes of a sealed segment. The record headers of the whole segment are right before the footer.
 struct TableFooter {
     static let size = 64
-    /// This flag says that the table lacks records, because they could not be read when the table was written.
+    /// This flag says that the table lacks log records, because they could not be read when the table was written.
     static let incompleteFlag: UInt32 = 1
 
     var cluster: ClusterID

@@ -9,9 +9,9 @@ import SuanpanRaft
 struct ShardLog {
     let shard: ShardID
     var checkpoints: ShardCheckpoints
-    /// The state of the log after all appends, including staged records.
+    /// The state of the log after all appends, including staged log records.
     private(set) var tail: ShardTail
-    /// The state of the log according to the records in batches. Staged records are not included.
+    /// The state of the log according to the log records in batches. Staged records are not included.
     private(set) var written: ShardWritten
     /// Where each entry is that can be read back.
     var index: ShardIndex
@@ -88,7 +88,7 @@ struct ShardLog {
     // MARK: - Writing
 
     /// The hard state and the log start of the shard, according to the batches. Every segment and every generation
-    /// opens with these records.
+    /// opens with these log records.
     var openingRecords: [StagedRecord] {
         [
             StagedRecord(header: RecordHeader(shard, written.hard, written.fence, written.fenceTerm)),
@@ -96,7 +96,7 @@ struct ShardLog {
         ]
     }
 
-    /// Updates the log when a staged record gets its position in a write batch. `header` contains this position.
+    /// Updates the log when a staged log record gets its position in a write batch. `header` contains this position.
     /// - Returns: whether the record removed the shard's last hole.
     mutating func place(_ header: RecordHeader, of record: StagedRecord, in segment: UInt64) -> Bool {
         switch header.kind {

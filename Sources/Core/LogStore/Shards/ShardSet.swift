@@ -22,7 +22,7 @@ extension ShardSet {
     }
 }
 
-/// The position of each shard in the log's list of shards. It is an array because every record needs this look-up.
+/// The position of each shard in the log's list of shards. It is an array because every log record needs this look-up.
 struct ShardSlots {
     let count: Int
     private var slots: [Int?]

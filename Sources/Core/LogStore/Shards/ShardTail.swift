@@ -106,7 +106,7 @@ struct ShardTail {
     }
 }
 
-/// The state of a shard according to the records in batches. The next segment opens with this state.
+/// The state of a shard according to the log records in batches. The next segment opens with this state.
 struct ShardWritten {
     var start = LogStart()
     var hard = HardState.initial

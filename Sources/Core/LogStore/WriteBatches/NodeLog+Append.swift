@@ -7,7 +7,8 @@ extension NodeLog {
     ///
     /// The entries do not reach the disk before `flush`. The log shares their payloads and does not copy them. It also
     /// uses the checksums that the payloads already have.
-    /// - Returns: the number of the last record. The entries are durable when `.durable(through:)` reaches this number.
+    /// - Returns: the number of the last log record. The entries are durable when `.durable(through:)` reaches this
+    ///   number.
     /// - Precondition: the event `.recovered` has come, and the terms do not fall.
     @discardableResult
     package mutating func append(_ entries: [RaftEntry], shard: ShardID) -> LogSequence {

@@ -3,8 +3,8 @@ import SuanpanFileFormats
 import SuanpanWire
 
 extension NodeLog {
-    /// Closes a write batch with the staged records, and emits the batch's write and sync. If two batches are already
-    /// in flight, the records wait until one of them is durable.
+    /// Closes a write batch with the staged log records, and emits the batch's write and sync. If two batches are
+    /// already in flight, the records wait until one of them is durable.
     ///
     /// Call this at the end of every iteration of the event loop. Then all records of the loop iteration share one
     /// sync. Records that had to wait for the disk share this sync too.
@@ -42,8 +42,8 @@ extension NodeLog {
         closeBatch([], taking: 0, flags: WriteBatchHeader.closingFlag)
     }
 
-    /// Returns how many staged records fit into the next batch. Returns `nil` if the segment has no room for the batch
-    /// header and the opening records.
+    /// Returns how many staged log records fit into the next batch. Returns `nil` if the segment has no room for the
+    /// batch header and the opening records.
     private func fitting(_ opening: [StagedRecord]) -> Int? {
         var bytes = WriteBatchHeader.size + opening.reduce(0) { $0 + $1.bytes }
         var payloads = opening.count

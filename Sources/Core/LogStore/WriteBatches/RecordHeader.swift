@@ -3,7 +3,7 @@ import SuanpanFileFormats
 import SuanpanRaft
 import SuanpanWire
 
-/// What a record says. The log contains the raw values, so they never change.
+/// What a log record says. The log contains the raw values, so they never change.
 enum RecordKind: UInt8 {
     /// The next entry of a shard.
     case entry = 1
@@ -16,11 +16,11 @@ enum RecordKind: UInt8 {
     /// A new copy of an entry that could not be read, or an entry below the log's start that this node never had. A
     /// repair does not truncate the log.
     case repair = 5
-    /// Records of the shard were lost near this offset. Only segment tables contain this kind.
+    /// Log records of the shard were lost near this offset. Only segment tables contain this kind.
     case lost = 6
 }
 
-/// The 64 bytes that describe one record. A batch contains them, and so does the table of the segment.
+/// The 64 bytes that describe one log record. A batch contains them, and so does the table of the segment.
 struct RecordHeader {
     static let size = 64
 
@@ -74,7 +74,7 @@ struct RecordHeader {
     /// The kind of the entry, for an entry record or a repair record.
     var entryKind: EntryKind { EntryKind(rawValue: detail & ~Self.unreadableBit) ?? .data }
     var isEntry: Bool { kind == .entry || kind == .repair }
-    /// Whether recovery needs the payload. This is true if the payload is a membership.
+    /// Whether log replay needs the payload. This is true if the payload is a membership.
     var wantsPayload: Bool { kind == .logStart || isEntry && entryKind == .configuration }
 }
 

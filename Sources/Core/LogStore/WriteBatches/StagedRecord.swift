@@ -3,7 +3,7 @@ import SuanpanLedger
 import SuanpanRaft
 import SuanpanWire
 
-/// A record that is not in a batch yet.
+/// A log record that is not in a batch yet.
 struct StagedRecord {
     /// The record's header. The batch adds its own number, and the offset, length and checksum of the payload.
     var header: RecordHeader

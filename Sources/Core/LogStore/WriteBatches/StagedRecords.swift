@@ -1,11 +1,11 @@
 import SuanpanClearingModel
 import SuanpanRaft
 
-/// Records that are not in a batch yet, in the order of their appends.
+/// Log records that are not in a batch yet, in the order of their appends.
 struct StagedRecords {
     private(set) var records: [StagedRecord] = []
     private(set) var bytes = 0
-    /// The newest record that was appended.
+    /// The newest log record that was appended.
     private(set) var through = LogSequence.zero
 
     var isEmpty: Bool { records.isEmpty }

@@ -22,7 +22,7 @@ struct WriteBatchHeader {
     /// The length of the whole batch in bytes, including the zeros that fill it up.
     var length: Int
     var recordCount: Int
-    /// The shards that have records in the batch, and the shards that have hard states in the batch.
+    /// The shards that have log records in the batch, and the shards that have hard states in the batch.
     var shards: ShardSet
     var hardShards: ShardSet
 

@@ -16,9 +16,9 @@ struct WriteBatchesInFlight {
     private static let maximum = 2
 
     private var batches: [Batch] = []
-    /// The size of the records in these batches, in bytes.
+    /// The size of the log records in these batches, in bytes.
     private(set) var bytes = 0
-    /// The newest record that is durable.
+    /// The newest log record that is durable.
     private(set) var durableThrough = LogSequence.zero
     /// Everything below this address is durable.
     var synced = LogAddress.zero
@@ -62,7 +62,7 @@ struct WriteBatchesInFlight {
 }
 
 extension WriteBatchesInFlight {
-    /// Continues after the batches that recovery found.
+    /// Continues after the batches that log replay found.
     init(generation: UInt64, lastNumber: UInt64) {
         precondition(generation < 1 << 24, "the directory was opened 16 million times")
         self.generation = generation
