@@ -88,6 +88,6 @@ package struct PrintedCode: Hashable, Sendable {
 }
 
 extension String {
-    /// Without the line end that scanners and files add.
+    /// The text without the line end that scanners and files add.
     var scanned: String { trimmingCharacters(in: .whitespacesAndNewlines) }
 }

@@ -5,7 +5,7 @@ import SuanpanClearingModel
 /// Real networks have few such groups, and each has codes of its own. Here three are simulated: they belong to the
 /// first three institutions of a generated cluster.
 package struct WalletGroup: Hashable, Sendable {
-    /// It sends the payments of these wallets.
+    /// The institution that sends the payments of these wallets.
     package let institution: ParticipantID
     /// The first two digits of the codes that payers show.
     let prefixes: ClosedRange<Int>

@@ -12,7 +12,7 @@ package struct Rate: Hashable, Sendable {
     package var from, to: CurrencyCode
     /// The payer pays `numerator` major units for `denominator` major units of the payee: EUR 100 for CNY 775.
     package var numerator, denominator: UInt64
-    /// In basis points of the whole amount.
+    /// The fee, in basis points of the full amount.
     package var fee: UInt64
     /// Amounts up to this one have no fee. Both limits are minor units of the payee's currency.
     package var freeUpTo, largest: UInt64

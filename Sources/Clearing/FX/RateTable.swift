@@ -25,7 +25,7 @@ package struct RateTable: Sendable {
     /// By the numbers of both currencies, oldest first.
     private var histories: [[UInt16]: [Entry]] = [:]
 
-    /// - Parameter rates: those of each pair oldest first. All count as confirmed.
+    /// - Parameter rates: the rates of each pair oldest first. All count as confirmed.
     package init(_ rates: [Rate] = []) {
         for (index, rate) in rates.enumerated() { append(rate, line: index + 2, isConfirmed: true) }
     }
@@ -178,7 +178,7 @@ extension Rate {
         }
     }
 
-    /// Its line of the file.
+    /// The fields of the rate's line in the rate file.
     package var fields: [String] {
         [
             validFrom.utc, from.letters, to.letters, "\(numerator)",

@@ -10,7 +10,7 @@ package struct Agent: Hashable, Sendable {
     private var system: String?
     private var memberID: String?
     private var name: String?
-    /// They only travel: the directory has none of them.
+    /// Identifiers that are only passed on in messages: the directory has none of them.
     private var lei, otherID, branch: String?
 
     /// An institution that is no participant.

@@ -20,7 +20,7 @@ package struct InboundMessage: Sendable {
 
     package static let maximumTransactions = 1_000
 
-    /// As its namespace says: `pacs.008.001.08`.
+    /// The message definition, taken from the XML namespace: `pacs.008.001.08`.
     package let definition: String
     private let body: XMLElement
     private let header: XMLElement?

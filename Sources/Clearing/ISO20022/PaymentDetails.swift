@@ -6,7 +6,7 @@ import SuanpanText
 ///
 /// Each field is checked when it is read, so that no sender can make another bank's statement invalid.
 package struct PaymentDetails: Sendable {
-    /// Of a refund: the creditor and the debtor of its original.
+    /// The customers. In a refund, they are the creditor and the debtor of its original.
     package var debtor, creditor: Customer
     /// The unstructured remittance information.
     package var text: String?
@@ -99,7 +99,7 @@ package struct Remittance: Hashable, Sendable, Encodable {
     package var documents: [Document] = []
     /// In minor units: what is due, what a credit note takes off, and the part of the payment that is for this block.
     package var dueAmount, creditNoteAmount, amount, currency: String?
-    /// Their names.
+    /// The names of the invoice's issuer and recipient.
     package var invoicer, invoicee: String?
     package var creditorReference, creditorReferenceType: String?
     package var notes: [String] = []

@@ -123,13 +123,13 @@ package struct Booking: Sendable {
         return XMLElement("Ntry", amount + fields)
     }
 
-    /// Its line in a camt.053.
+    /// The entry's line in a camt.053.
     package var text: String { (element.canonical ?? "") + "\n" }
 }
 
 /// A camt.053 of a closed window, without its entries. It opens with 0, and closes with the sum of the entries.
 package struct StatementFrame: Sendable {
-    /// Of entries; the sum is in minor units.
+    /// The number of statement entries, and their sum in minor units.
     package typealias Total = (count: UInt64, sum: UInt128)
 
     /// The text before the entries, and after them.

@@ -50,7 +50,7 @@ package struct Identification: Hashable, Sendable {
 /// One transaction of a pacs.008.
 package struct CreditTransfer: Sendable {
     package let identification: Identification
-    /// Its UETR, or its TxId if it has none.
+    /// The transaction's UETR, or its TxId if it has none.
     package let reference: String
     package let amount: Amount
     package let day: BusinessDay
@@ -94,11 +94,11 @@ package struct CreditTransfer: Sendable {
 /// What a pacs.002, pacs.004 or pacs.028 says about the payment that it means.
 package struct OriginalReference: Sendable {
     package private(set) var identification: Identification
-    /// Of the original's message: `pacs.008.001.08`.
+    /// The definition of the original's message: `pacs.008.001.08`.
     package let definition: String?
     /// The payment that its OrgnlMsgId names, if that is the id of a message of the gateway.
     package let payment: TransactionID?
-    /// Its OrgnlMsgId.
+    /// The id of the original's message (OrgnlMsgId).
     package let messageID: String?
     package let day: BusinessDay?
     package let amount: Amount?
@@ -136,7 +136,7 @@ package struct OriginalReference: Sendable {
 
 /// One transaction of a pacs.004.
 package struct PaymentReturn: Sendable {
-    /// Its RtrId. Without one, it is derived from the message's id and the position in the message.
+    /// The return's RtrId. Without one, it is derived from the message's id and the position in the message.
     package let reference: String
     package let original: OriginalReference
     package let amount: Amount

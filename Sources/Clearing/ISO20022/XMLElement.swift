@@ -12,7 +12,7 @@ package struct XMLElement: Hashable, Sendable {
     }
 
     var name: String
-    /// `nil` = that of its parent.
+    /// `nil` = the element has its parent's namespace.
     var namespace: String?
     var attributes: [Attribute] = []
     var text = ""

@@ -41,7 +41,7 @@ private final class XMLReader {
         parser = xmlCreatePushParserCtxt(&handler, Unmanaged.passUnretained(self).toOpaque(), nil, 0, nil)
         defer { xmlFreeParserCtxt(parser) }
         xmlCtxtUseOptions(parser, Int32(XML_PARSE_NONET.rawValue | XML_PARSE_IGNORE_ENC.rawValue))
-        // libxml2 reads on after an error. It gets small pieces, so that the work ends soon after the first one.
+        // libxml2 keeps parsing after an error. It gets small pieces, so that the work ends soon after the first one.
         var rest = bytes[...]
         while failure == nil, !rest.isEmpty {
             let piece = rest.prefix(16 << 10)

@@ -7,7 +7,7 @@ import SuanpanWire
 package enum ResumptionRefusal: Error, Hashable {
     /// The failed payment was for a bill. Without a new claim, another wallet could pay the bill too.
     case needsClaim
-    /// It is accepted, pending or unknown.
+    /// The payment to be replaced is accepted, pending or unknown.
     case notFailed
     case dayOver
     /// The id is `nil` if the note that names the other payment cannot be read.

@@ -10,7 +10,7 @@ extension CentralBank {
         /// The last window that the central bank had booked before; 0 = none.
         package let booked: WindowID
         package let window: WindowID
-        /// That of the cumulative reports. With it, an operator confirms the difference.
+        /// The digest of the cumulative reports. An operator quotes it to confirm the difference.
         package let digestText: String
         /// Ascending by participant. Those without a difference are left out.
         package let positions: [NetPosition]

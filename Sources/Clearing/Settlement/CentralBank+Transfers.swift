@@ -26,7 +26,7 @@ extension CentralBank {
         fileprivate var day: BusinessDay
         fileprivate var sequence: UInt64
         package fileprivate(set) var state = State.open
-        /// It moves nothing here, and is done from the start. See `TransferRepair`.
+        /// A correction moves no money at the central bank, and is done from the start. See `TransferRepair`.
         package fileprivate(set) var isCorrection = false
 
         /// The record with which the settlement agent reports the transfer to the ledger.
@@ -44,7 +44,7 @@ extension CentralBank {
     /// What the ledger's reply means for a transfer.
     package enum TransferProgress: Hashable, Sendable {
         case ended(Outcome)
-        /// It has another id now. Submit its record.
+        /// The transfer has another id now. Submit its record.
         case moved(Transfer)
         /// Nothing is decided. Submit the same record later.
         case open

@@ -44,7 +44,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
     package enum Refusal: Error, Hashable, Sendable, CustomStringConvertible {
         case otherDigest(WindowID, booked: String)
         case notNext(WindowID, last: WindowID)
-        /// A recovery has recorded a newer epoch than the cluster's.
+        /// A disaster recovery has recorded a newer epoch than the cluster's.
         case oldEpoch(Epoch, recorded: Epoch)
         /// The cluster has settled a difference that these books lack.
         case noDifference(Epoch)
@@ -97,9 +97,10 @@ package struct CentralBank: Codable, Hashable, Sendable {
     package internal(set) var transfers: [Transfer] = []
     /// The last sequence that the id of a transfer has got.
     var sequence: UInt64 = 0
-    /// The newest epoch that a recovery has recorded. So also a restore of an old backup uses no epoch twice.
+    /// The newest epoch that a disaster recovery has recorded. Keeping it here ensures that no epoch is used twice,
+    /// even after a restore of an old backup.
     package private(set) var epoch = Epoch.zero
-    /// That of the last booking.
+    /// The epoch of the last booking.
     private(set) var settledEpoch = Epoch.zero
     var agreed: Agreed?
     private var replies = 0
@@ -111,7 +112,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
     /// The last window that is booked; 0 = none.
     package var lastWindow: WindowID { bookings.last?.window ?? .zero }
 
-    /// Whether a recovery has recorded an epoch whose difference is not booked.
+    /// Whether a disaster recovery has recorded an epoch whose difference is not booked.
     package var awaitsDifference: Bool { settledEpoch < epoch }
 
     /// Throws an error if the cluster lacks something that these books know. Nobody else may have noticed it.

@@ -25,7 +25,7 @@ package struct OwnPayments: Sendable {
         let key: PaymentKey
         /// In minor units.
         package let amount: UInt64
-        /// From 1.
+        /// The line number, counted from 1.
         let number: UInt32
         /// `none` = the line does not say it.
         var creditor = ParticipantID.none
@@ -50,8 +50,8 @@ package struct OwnPayments: Sendable {
     ///
     /// - Parameters:
     ///   - participant: whose list it is.
-    ///   - currency: that of the participant.
-    ///   - window: that of the statement.
+    ///   - currency: the participant's currency.
+    ///   - window: the statement's window.
     ///   - textID: the cluster's id for an id with a text reference, such as `104-104-20261123-order-1234`.
     package init(
         csv bytes: UnsafeRawBufferPointer, of participant: ParticipantID, currency: CurrencyCode, window: WindowID,

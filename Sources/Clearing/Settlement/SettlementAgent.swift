@@ -78,7 +78,7 @@ package struct SettlementAgent: Sendable {
     private var directory = WindowReply.blank
     private var repair: TransferRepair?
     private var work: Work?
-    /// Whether the agent has to query the windows before it goes on.
+    /// Whether the agent has to query the windows before its next step.
     private var isStale = true
 
     /// - Parameter shards: the number of clearing shards.
@@ -109,7 +109,7 @@ package struct SettlementAgent: Sendable {
 
     // MARK: - Replies to the present step
 
-    /// The step has failed, or its reply was lost. Another agent may have gone on meanwhile.
+    /// The step has failed, or its reply was lost. Another agent may have made progress meanwhile.
     package mutating func receivedNothing() { isStale = true }
 
     package mutating func received(_ reply: WindowReply) throws(SettlementError) -> Progress {
@@ -141,7 +141,7 @@ package struct SettlementAgent: Sendable {
     /// - Throws: `SettlementError` if the reports are forgotten or wrong. Then the agent begins the window anew.
     package mutating func received(_ page: ReportReply) throws(SettlementError) -> Progress {
         guard case .report(let request) = step else { preconditionFailure("no report was requested") }
-        // A shard forgets the sums when another agent has gone on.
+        // A shard forgets the cumulative sums when another agent has already settled further.
         if page.epoch != directory.epoch || request.isCumulative && page.result == .forgotten {
             isStale = true
             return .waiting(repair?.window ?? request.window, .lagging(request.shard))

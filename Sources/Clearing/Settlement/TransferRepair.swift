@@ -29,7 +29,7 @@ struct TransferRepair: Sendable {
     private var unsent: [CentralBank.Transfer] = []
     private var replies: [(transfer: CentralBank.Transfer, result: RecordResult)] = []
     private var unread: [ParticipantID] = []
-    /// They were read after all `replies`.
+    /// The ledger's positions, read after all `replies` had arrived.
     private var positions: [PositionReply] = []
     private var final: Set<TransactionID> = []
     /// The participants whose positions are right.

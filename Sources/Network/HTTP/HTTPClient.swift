@@ -35,7 +35,7 @@ package final class HTTPClient: Sendable {
 
     /// Sends a request once.
     ///
-    /// - Throws: if no whole response arrives within `timeout`. The server may have carried out the request.
+    /// - Throws: if no complete response arrives within `timeout`. The server may have carried out the request.
     package func send(_ request: HTTPRequest, timeout: Duration) async throws -> HTTPResponse {
         let response = loop.makePromise(of: HTTPResponse.self)
         let timeout = TimeAmount(timeout)
@@ -101,7 +101,7 @@ package final class HTTPClient: Sendable {
         reader.channel.write(HTTPClientRequestPart.body(.byteBuffer(request.body)), promise: nil)
         reader.channel.writeAndFlush(HTTPClientRequestPart.end(nil), promise: nil)
         response.futureResult.assumeIsolated().whenComplete { [self] result in
-            // After a failure, a late response would be taken for that of the next request.
+            // After a failure, a late response would be taken for the response to the next request.
             guard let headers = try? result.get().headers, !headers["Connection"].contains("close"),
                 state.value?.isClosed == false
             else { return reader.channel.close(promise: nil) }

@@ -1,7 +1,7 @@
 import NIOCore
 import NIOHTTP1
 
-/// A request that has arrived whole.
+/// A request whose head and body have arrived completely.
 package struct HTTPRequest: Sendable {
     package let head: HTTPRequestHead
     package let body: ByteBuffer
@@ -74,7 +74,7 @@ extension HTTPResponse {
 /// Why a server refuses a request.
 package struct HTTPError: Error, CustomStringConvertible {
     package let status: HTTPResponseStatus
-    /// For the caller.
+    /// The explanation that is sent to the caller.
     package let description: String
     package let headers: HTTPHeaders
 

@@ -8,7 +8,7 @@ package struct HTTPRoutes<Route> {
         let path: Substring
         /// `nil` stands for `*`.
         let parts: [Substring?]
-        /// By method.
+        /// The routes, by HTTP method.
         let routes: [String: Route]
     }
 

@@ -10,7 +10,8 @@ package struct HTTPLimits: Sendable {
     package var connections = 64
     /// Whether one more connection closes the oldest of all, even if its response is on the way.
     package var evictsAny = false
-    /// Of the request line and the headers. Browsers also send the cookies of other servers on the same machine.
+    /// The maximum size of the request line and the headers. Browsers also send the cookies of other servers on the
+    /// same machine.
     package var headBytes = 64 << 10
     /// With 0, the server ignores bodies, and does not wait for them.
     package var bodyBytes = 16 << 10
@@ -75,7 +76,7 @@ package final class HTTPServer {
         try options?.setOption(.socketOption(.so_sndbuf), value: limits.unsentBytes)
         var framing = HTTPResponseEncoder.Configuration()
         framing.automaticallySetFramingHeaders = false
-        // For trailers. The reader refuses a long head first, with its own text.
+        // This limit matters only for trailers: the reader refuses a long head earlier, with its own message.
         var decoding = NIOHTTPDecoderLimitConfiguration()
         decoding.maxHeaderListSize = 2 * limits.headBytes
         let reader = RequestReader(self, channel)
@@ -122,7 +123,7 @@ package struct HTTPConnection: Sendable {
     }
 
     /// Sends a response in chunks, and makes each part only when the one before has left. After an error it closes the
-    /// connection without the last chunk, so that the caller cannot take the body for a whole one.
+    /// connection without the last chunk, so that the caller cannot take the body for a complete one.
     ///
     /// - Precondition: the request is in HTTP/1.1. The caller calls `endStream` afterwards.
     package func stream(_ response: HTTPResponse) async {

@@ -7,8 +7,8 @@ final class RequestIntake: ChannelDuplexHandler {
     typealias InboundOut = ByteBuffer
     typealias OutboundIn = NIOAny
 
-    /// The connection reads on while a request is open, because only then it sees that the caller has left. It stops
-    /// when it holds so many bytes of later requests.
+    /// The connection keeps reading while a request is open, because only then can it see that the caller has left. It
+    /// stops when it holds this many bytes of later requests.
     private static let heldBytes = 16 << 10
 
     private let reader: RequestReader

@@ -59,7 +59,7 @@ final class RequestReader: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) { take(.success(unwrapInboundIn(data))) }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        // The caller sends nothing more. It may still wait for the response to a whole request.
+        // The caller sends nothing more. It may still wait for the response to a complete request.
         if isReceiving, event as? ChannelEvent == .inputClosed { close() }
     }
 
@@ -179,7 +179,7 @@ final class RequestReader: ChannelInboundHandler {
     private func end(after lastWrite: EventLoopFuture<Void>) {
         lastWrite.assumeIsolated().whenComplete { _ in
             guard self.limits.keepAlive != nil else { return self.close() }
-            // Not at once: a row of requests that get their responses at once would be a recursion.
+            // Deferred, because pipelined requests that are all answered immediately would otherwise recurse.
             self.channel.eventLoop.assumeIsolated().execute { self.responseHasLeft() }
         }
     }

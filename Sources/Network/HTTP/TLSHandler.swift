@@ -21,7 +21,7 @@ package final class TLSHandler: ChannelDuplexHandler {
     private let isServer: Bool
     private let report: (Result<PeerIdentity, TLSError>) -> Void
     private var queue = PlaintextQueue()
-    /// Of the writes in `queue`.
+    /// The promise of the writes in `queue`.
     private var promise: EventLoopPromise<Void>?
 
     /// - Parameters:

@@ -21,7 +21,7 @@ package struct ProcessClock: Sendable {
 
     /// The resident set size.
     package static var residentBytes: UInt64 { suanpan_resident_bytes() }
-    /// Its part of the memory that the process can get.
+    /// The resident set size, as a fraction of the process's memory limit.
     package static var memoryFill: Double { Double(residentBytes) / Double(suanpan_memory_limit()) }
 }
 

@@ -84,7 +84,7 @@ package final class CertificateAuthority {
         uris: [String], hosts: [String] = [], name: String, serves: Bool, validity: CertificateValidity
     ) throws(TLSError) -> IssuedCertificate {
         let key = try PrivateKey.make()
-        // Nobody accepts a certificate for longer than that of its authority.
+        // A certificate is not accepted after its authority's certificate has expired.
         var validity = validity
         validity.notAfter = min(validity.notAfter, end)
         let issued = try Certificate.blank(subject: name, key: key, validity: validity)

@@ -77,7 +77,7 @@ package final class SecureConnection: ChannelInboundHandler {
     package internal(set) var peer: PeerIdentity?
     /// The peer's IP address as text.
     package internal(set) var remoteHost = "?"
-    /// The same with the port, for the log.
+    /// The peer's IP address and port, for the log.
     package internal(set) var remoteAddress = "?"
 
     let session: TLSSession

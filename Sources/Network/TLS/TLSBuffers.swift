@@ -16,7 +16,7 @@ package final class TLSBuffers {
     let plaintext: UnsafeMutableRawPointer
     /// Collects small parts until they fill a record.
     let staging: UnsafeMutableRawPointer
-    /// For what a session encrypts.
+    /// The buffer for the bytes that a session has encrypted.
     var ciphertext = ReusedBuffer()
     /// For what a session itself sends while it receives: handshake messages, alerts and key updates.
     var reply = ReusedBuffer()

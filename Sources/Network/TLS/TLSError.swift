@@ -27,7 +27,7 @@ package enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
     case keyMismatch
     /// The revocation list belongs to none of the authorities, or somebody has changed it.
     case foreignRevocationList
-    /// So many certificates that were revoked would be valid again.
+    /// The new revocation lists would make `missing` revoked certificates valid again.
     case outdatedRevocationList(missing: Int)
     /// This side's certificate can be read, but every peer would refuse it. `mayPass` means that only the time is
     /// wrong: either the certificate's, or this machine's clock, which may be corrected soon after the start.

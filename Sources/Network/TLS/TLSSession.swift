@@ -231,7 +231,7 @@ extension TLSSession {
         }
     }
 
-    /// Encrypts whole records directly from a large part, or collects small parts into one record.
+    /// Encrypts full TLS records directly from a large part, or collects small parts into one TLS record.
     private func encryptSome(_ queue: inout PlaintextQueue) -> TLSError? {
         let record = TLSBuffers.recordBytes
         let room = transport.pointee.out_left

@@ -9,7 +9,7 @@ package struct OutcomeBatch: Sendable {
     package private(set) var count = 0
     /// The earliest ledger time.
     package private(set) var oldest: WallTime?
-    /// Where the feed goes on after them.
+    /// The position at which the feed continues after the outcomes of this batch.
     package var cursor: FeedCursor
     /// The feed has reported that outcomes may be missing, up to this window.
     package var expiredThrough: WindowID?

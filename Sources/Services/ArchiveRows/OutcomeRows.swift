@@ -5,7 +5,7 @@ import SuanpanWire
 /// Writes outcomes as CSV for `Columns.outcomes`. A plain payment needs no allocation.
 package struct OutcomeRows {
     static let sides = ["nobody", "debtor", "creditor"]
-    /// No row has more bytes.
+    /// The maximum size of a row, in bytes.
     private static let longest = 768
     static let outcomes = (0...UInt8.max).map { Array(Outcome.name(of: $0).utf8) }
     static let kinds = (0...UInt8.max).map { code in

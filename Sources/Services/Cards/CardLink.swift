@@ -10,7 +10,7 @@ import SuanpanWire
 /// ```
 package struct CardLink {
     package enum Input: Sendable {
-        /// From the network's subscription. They may come again.
+        /// Notifications from the card network's subscription. The same one may arrive more than once.
         case events([FeedLine])
         /// What the ledger says of an id.
         case decision(TransactionID, Decision)
@@ -32,7 +32,7 @@ package struct CardLink {
     package static let issuerTimeout = MonotonicTime.Span.seconds(8)
     /// After so much silence the link sends echoes, and after twice as much it connects anew.
     package static let echoInterval = MonotonicTime.Span.seconds(10)
-    /// So many malformed messages within a second end the connection.
+    /// This many malformed messages within a second end the connection.
     private static let malformedLimit = 10
     /// Longer than a year and its refunds.
     private static let keptDays: UInt16 = 400
@@ -66,7 +66,7 @@ package struct CardLink {
     package init(network: ParticipantID, yearLimit: UInt64, book: any CardBook) throws {
         // Field 4 has twelve digits.
         (self.network, self.yearLimit, self.book) = (network, min(yearLimit, 999_999_999_999), book)
-        // The times in the book are those of another process.
+        // The due times in the book come from an earlier process's monotonic clock, so all are reset.
         try book.makeDue()
     }
 

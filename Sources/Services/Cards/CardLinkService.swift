@@ -50,7 +50,7 @@ package final class CardLinkService: Sendable {
     private let wakes = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
     private let loop = MultiThreadedEventLoopGroup.singleton.next()
 
-    /// It blocks. The caller makes sure that no other link has this file.
+    /// Blocks the calling thread. The caller makes sure that no other link has this file.
     package init(
         network: ParticipantID, yearLimit: UInt64, path: String, client: SuanpanClient, issuer: Issuer, log: Logger
     ) throws {

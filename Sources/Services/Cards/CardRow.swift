@@ -81,9 +81,9 @@ package protocol CardBook: AnyObject {
     /// The row with the highest reference.
     func newest() throws -> CardRow?
     func put(_ row: CardRow) throws
-    /// Rows that are open, reversing or refunding. Those that have been due for longest come first.
+    /// Rows that are open, reversing or refunding. The rows that have been due for longest come first.
     func rows(dueAt now: MonotonicTime, limit: Int) throws -> [CardRow]
-    /// Makes all these rows due.
+    /// Makes every row due that is open, reversing or refunding.
     func makeDue() throws
     /// The sum of `CardRow.spent`.
     func spent(by card: UInt64, on days: ClosedRange<BusinessDay>) throws -> UInt64

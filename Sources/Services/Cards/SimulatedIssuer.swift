@@ -2,7 +2,7 @@ import DequeModule
 
 /// The issuer behind a simulated card network. It knows every token, and bills in euros. It is sans-IO.
 package struct SimulatedIssuer: Sendable {
-    /// It declines a larger payment for insufficient funds. In minor units.
+    /// The issuer declines a payment above this amount, in minor units, for insufficient funds.
     package static let largestPayment: UInt64 = 1_000_000
     /// Field 10: the first digit says how many of the others are decimals. So CNY 1.00 costs EUR 0.131.
     private static let rate = "71310000"
@@ -22,7 +22,7 @@ package struct SimulatedIssuer: Sendable {
         }
         switch message.kind {
         case .request:
-            // Its reversal may have overtaken it, or a link has lost its file.
+            // A known id is a duplicate: its reversal has overtaken the request, or a link has lost its file.
             guard bookings[id] == nil else { return message.response(code: "94") }
             guard amount <= Self.largestPayment else { return message.response(code: "51") }
             book(Int(amount), id)

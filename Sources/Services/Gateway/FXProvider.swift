@@ -16,7 +16,7 @@ final class FXProvider: Sendable {
     /// What the metrics say of the provider.
     struct Status: Sendable {
         var isRunning = false
-        /// In minor units, by currency.
+        /// The amounts owed, in minor units, by currency.
         var owed: [UInt16: UInt64] = [:]
         /// Since when the oldest exchange needs attention.
         var since: WallTime?

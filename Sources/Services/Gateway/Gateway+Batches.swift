@@ -11,7 +11,7 @@ import SuanpanWire
 import Synchronization
 
 extension Gateway {
-    /// So many rows are under way at once. Other callers get their turns between them.
+    /// The number of rows that are submitted at once. Other callers get their turns between two portions.
     private static let portion = 500
 
     private struct BatchSummary: Encodable {
@@ -28,7 +28,7 @@ extension Gateway {
         let all, accepted, rejected, open: Total
         let warnings: [Problem.Field]
         var file, rejectedFile: String?
-        /// Only in a preview.
+        /// The rows as payments. Only a preview has them.
         var rows: [PaymentView]?
         var needsTotal: Bool?
 
@@ -171,7 +171,7 @@ extension Gateway {
             for part in unsettled.parts(of: 100) {
                 for (key, bytes) in zip(part, try await messages.get(Array(part))) {
                     guard let whole = bytes.flatMap({ try? Message(json: $0) }) else { continue }
-                    // The review needs no more, and whole messages would take much memory.
+                    // The review needs only these fields, and keeping the full messages would take much memory.
                     let payee = Party(participant: whole.creditor?.participant, account: whole.creditor?.account)
                     let message = Message(id: whole.id, amount: whole.amount, currency: whole.currency, creditor: payee)
                     traces[key.id]?.messages.append(message)

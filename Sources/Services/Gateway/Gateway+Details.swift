@@ -28,7 +28,8 @@ extension Gateway {
         }
     }
 
-    /// The same for a reply. Its outcome counts most, so it does not fail with a store.
+    /// Adds the details to the payment of a reply. If a store fails, returns the payment without them, because the
+    /// caller needs the outcome most.
     func described(_ view: PaymentView, for party: ParticipantID) async -> PaymentView {
         guard view.record.kind == .refund || view.status == .rejected else { return view }
         return (try? await described([view], for: party)[0]) ?? view
@@ -47,7 +48,7 @@ extension Gateway {
         Outcome.declineReasons.contains(outcome) ? Array("decline \(id) \(outcome.rawValue)".utf8) : nil
     }
 
-    /// Those of these payments that are accepted, as far as the inbox or the cluster has them.
+    /// The accepted payments among `ids`, as far as the inbox or the cluster has them.
     private func payments(_ ids: Set<TransactionID>, of party: ParticipantID) async throws -> [TransactionID:
         PaymentView]
     {

@@ -11,9 +11,9 @@ package struct Event: Sendable, Encodable {
     package enum Kind: String, Sendable, Encodable {
         /// The participant must approve or decline.
         case authorisationRequest
-        /// Its funds are reserved until the creditor responds.
+        /// The participant's funds are reserved until the creditor responds.
         case reservation
-        /// It has paid, or was paid. Only these two are in statements.
+        /// The participant has paid, or was paid. Only these two kinds appear in statements.
         case debit, credit
         /// A payment between two others, which it has instructed, is accepted.
         case confirmation
@@ -29,7 +29,7 @@ package struct Event: Sendable, Encodable {
     /// What the lost event was.
     private(set) var was: Kind?
     package private(set) var payment: PaymentView
-    /// The same in ISO 20022 messages, by their names.
+    /// The event as ISO 20022 messages, keyed by message name.
     private var iso20022: [String: String]?
 
     /// `nil` for a note or a claim, and for a request that the gateway declines because its message is missing.
@@ -78,7 +78,7 @@ package struct Event: Sendable, Encodable {
 extension Gateway {
     /// A page ends early when it has so many bytes. Other members choose how large their messages are.
     private static let pageBytes = 8 << 20
-    /// So many events are read and described in one step.
+    /// The number of events that are read and described in one step.
     static let eventsOfStep = 50
 
     /// `GET /v1/events`

@@ -47,7 +47,7 @@ extension Gateway {
         return try await respond(to: submission, with: client, wait: wait)
     }
 
-    /// The record of a payment that is to be refunded; `nil` = neither cluster nor inbox has its whole day.
+    /// The record of a payment that is to be refunded; `nil` = neither cluster nor inbox has all payments of its day.
     ///
     /// - Throws: `notFound` unless it has paid this participant.
     private func original(_ id: PaymentID, paidTo payee: ParticipantID, with client: SuanpanClient) async throws
@@ -152,7 +152,7 @@ extension Gateway {
         return HTTPResponse(PaymentView(payment.record, decision, message: payment.message, id: id))
     }
 
-    /// It needs no store, so a sender can always end its doubt.
+    /// Voids a payment. This works without the message store, so a sender can always resolve a payment in doubt.
     private func void(_ id: PaymentID, with client: SuanpanClient, wait: Duration) async throws -> PaymentView {
         let record = Instruction.queryOrVoid(id.transaction)
         let decision = try await end(with: record, by: client, within: wait)

@@ -50,7 +50,8 @@ private struct Differences: Encodable {
         let ownAmount, bookedAmount: String?
     }
 
-    /// Of the statement, and of the list without its rejected rows and those of other windows.
+    /// The number of payments in the statement, and in the participant's own list. `listed` leaves out rejected rows
+    /// and rows of other windows.
     let payments, listed: Int
     let differences: Int
     static let shown = 1_000

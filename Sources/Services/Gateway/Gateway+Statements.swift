@@ -26,7 +26,7 @@ struct BookedLines: Sendable {
         var payments: SettlementRow
         /// Deposits are its credits, and withdrawals its debits.
         var cash: SettlementRow
-        /// Of the first and the last line.
+        /// The times of the first and the last line.
         var times: ClosedRange<WallTime>?
     }
 
@@ -35,7 +35,7 @@ struct BookedLines: Sendable {
     private let expected: Sums?
     /// The shards that may have more lines.
     private var shards: [(id: ShardID, page: ArraySlice<FeedLine>, last: FeedLine?)]
-    /// Of the lines so far.
+    /// The sums of the lines read so far.
     private(set) var sums: Sums
 
     /// - Parameter expected: the sums of an earlier pass. The last call of `next` throws if they have changed since.

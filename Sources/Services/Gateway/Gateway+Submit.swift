@@ -15,7 +15,8 @@ extension Gateway {
     /// - Returns: one result for each submission. A problem says that this call has not sent or changed anything.
     func submit(_ submissions: [Submission], wait: Duration) async -> [Result<PaymentView, Problem>] {
         let (end, days, members) = (ContinuousClock.now + wait, messageDays, members)
-        // Without a message there is no record. So these results stay for days of which the store takes none.
+        // A record is sent only after its message is stored. So these default results remain for payments of days for
+        // which the store takes no messages.
         var results: [Result<PaymentView, Problem>] = submissions.map {
             ($0.record.id.day < days.lowerBound ? .dayExpired : $0.objection).map { .failure($0) }
                 ?? .success(PaymentView($0, .dayNotOpen))

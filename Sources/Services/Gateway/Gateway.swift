@@ -12,7 +12,7 @@ import Synchronization
 
 /// A participant for which the gateway acts.
 package struct Member: Sendable {
-    /// Its certificate names the participant.
+    /// The client that acts for the member. Its certificate names the participant.
     package let client: SuanpanClient
     /// Whether the gateway responds to the participant's authorisation requests.
     package let standsIn: Bool
@@ -46,7 +46,7 @@ package struct ExchangeSettings: Sendable {
 /// Id and record are a pure function of the request, so any gateway takes any retry. Nodes see only the gateway's
 /// certificate. So each route repeats the node's checks for its caller (see ``Call``).
 package final class Gateway: Sendable {
-    /// For what every certificate may read.
+    /// The client for queries that every certificate may make.
     let reader: SuanpanClient
     let key: AccountKey
     let messages: MessageStore
@@ -56,7 +56,7 @@ package final class Gateway: Sendable {
     /// The members whose stand-in the ledger has confirmed.
     let protected = Mutex<Set<ParticipantID>>([])
     let eventPages = Turns()
-    /// Those of the ISO 20022 messages that are in progress. A short message can have a thousand.
+    /// Limits the transactions in the ISO 20022 messages in progress. Even a short message can have a thousand.
     let transactions = Mutex(Quota("transactions", (each: 4_096, all: 32_768)))
     /// The participants of the callers whose batches are running.
     let uploading = Mutex<Set<ParticipantID>>([])

@@ -8,7 +8,7 @@ import SuanpanText
 package struct Batch: Sendable {
     package struct Row: Sendable {
         package let submission: Submission
-        /// As the clerk has written it. From the second attempt on, the id has a suffix too.
+        /// The reference as the clerk has written it. From the second attempt on, the id has a suffix too.
         let reference: String
         /// A rejection uses up an id. So a corrected row counts up, and keeps its reference.
         let attempt: Int
@@ -27,7 +27,7 @@ package struct Batch: Sendable {
 
     /// The rows without a mistake.
     package private(set) var rows: [Row] = []
-    /// They quote no field.
+    /// The mistakes in the file. Their texts never quote the content of a field.
     package private(set) var mistakes: [FileError] = []
     /// The last column, if the file lacks its last line end. The last row may have been cut within this field.
     private var cutColumn: String?
@@ -82,7 +82,7 @@ package struct Batch: Sendable {
     /// Whether the file is paid only with a stated total.
     package var needsTotal: Bool { cutColumn != nil }
 
-    /// Throws unless the file is known to be whole.
+    /// Throws unless the file is known to be complete, and not truncated.
     ///
     /// - Parameter total: the sum of all rows, as the sender's own books have it: `10075.50`.
     package func requireWhole(total: String?) throws {

@@ -3,7 +3,7 @@ import SuanpanText
 
 /// A JSON object of a request.
 package protocol RequestBody {
-    /// Reads its fields. After a wrong field it goes on with any value, so that all mistakes are found.
+    /// Reads the body's fields. A wrong field gets a placeholder and reading continues, so all mistakes are found.
     init(_ fields: inout Fields)
 }
 

@@ -67,7 +67,7 @@ package struct Message: Hashable, Sendable {
     package static let maximumBytes = 16 << 10
 
     package var id: PaymentID
-    /// In minor units. With the amount and the currency, a message cannot pass for that of a smaller payment.
+    /// In minor units. With the amount and the currency, a message cannot pass for the message of a smaller payment.
     package var amount: UInt64
     package var currency: CurrencyCode
     package var debtor: Party?

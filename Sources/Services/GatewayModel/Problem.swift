@@ -38,7 +38,7 @@ package struct Problem: Error, Sendable, CustomStringConvertible {
     package struct Field: Hashable, Sendable, Encodable {
         /// In the body, by RFC 6901: `#/creditor/account`.
         package var pointer: String?
-        /// In the path or the query.
+        /// The name of the wrong parameter in the path or the query.
         package var parameter: String?
         /// In a CSV file, from 1. The column counts characters; `field` is the name in the header.
         package var line, column: Int?

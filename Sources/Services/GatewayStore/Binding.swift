@@ -12,7 +12,7 @@ package struct Binding: Sendable {
     let day: BusinessDay
     /// The values from which it may take its names away.
     package var replaces: [[UInt8]] = []
-    /// It only learns its rivals, and is not made.
+    /// Whether the binding is only a lookup: the store reports conflicting bindings, but does not save this one.
     package var isProbe = false
 
     package init(_ names: [[UInt8]], to value: [UInt8], day: BusinessDay) {

@@ -8,8 +8,9 @@ package struct EventCursor: Hashable, Sendable, CustomStringConvertible {
         /// both together name an event.
         var position: UInt64 = 0
         var time: UInt64 = 0
-        /// It has got all events below this ordinal, or knows that some are lost. Nodes report gaps in ordinals. And
-        /// this grows without events too, so a quiet participant is not behind the gap of a refilled inbox.
+        /// The participant has received all events below this ordinal, or knows that some are lost. Nodes report gaps
+        /// in ordinals. The ordinal also advances without events, so a quiet participant is not behind the gap of a
+        /// refilled inbox.
         var ordinal: UInt64 = 0
         /// The epoch in which the shard had all this.
         var epoch = Epoch.zero
@@ -64,7 +65,7 @@ extension FeedLine {
     /// Log index and slot, in one number.
     var position: UInt64 { decision.index << 16 | UInt64(decision.slot) }
 
-    /// Those to whom a node sends this line, with all filters (docs/reference/protocol.md, "Subscriptions").
+    /// The participants to whom a node sends this line, with all filters (docs/reference/protocol.md, "Subscriptions").
     var recipients: Set<ParticipantID> {
         let (debtor, instructing) = (payment.id.debtor, payment.id.instructing)
         switch decision.outcome {

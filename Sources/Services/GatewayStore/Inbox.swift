@@ -47,15 +47,15 @@ package final class Inbox: Sendable {
 
     /// Where the subscriptions for some participants must begin, with an ordinal for each shard.
     package struct Coverage: Sendable {
-        /// Of the participant that is furthest behind, and furthest ahead.
+        /// The ordinals of the participant that is furthest behind (`oldest`), and furthest ahead (`newest`).
         package let oldest: [Ordinal]
         package let newest: [Ordinal]
         /// The oldest of any participant. The ordinals count only once all have entered the shard's epoch.
         package let epochs: [Epoch]
-        /// Those that are behind `newest`.
+        /// The participants that are behind `newest`.
         package let behind: Set<ParticipantID>
         package let hasGaps: Bool
-        /// It changes whenever the inbox may have lost batches.
+        /// A counter that changes whenever the inbox may have lost batches.
         package let generation: Int
     }
 

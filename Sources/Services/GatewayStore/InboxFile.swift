@@ -7,11 +7,11 @@ import SuanpanWire
 final class InboxFile {
     /// How much the file has of one participant's events in one shard.
     struct Progress {
-        /// It has followed the shard up to this ordinal.
+        /// The inbox has followed the shard up to this ordinal.
         var next: UInt64 = 0
         /// Events below this ordinal may be missing.
         var gap: UInt64 = 0
-        /// That of both ordinals. The file has it in `next`.
+        /// The epoch of `next` and `gap`. The file stores it within the column `next`.
         var epoch = Epoch.zero
     }
 
@@ -19,7 +19,7 @@ final class InboxFile {
     private static let setUp = [
         // `progress` is also in memory, so no second process may use the file.
         "PRAGMA locking_mode = EXCLUSIVE", "PRAGMA journal_mode = WAL",
-        // A power cut may lose the last transactions, but only whole ones.
+        // A power cut may lose the last transactions, but never leaves one half applied.
         "PRAGMA synchronous = NORMAL", "PRAGMA journal_size_limit = 16777216", "PRAGMA cache_size = -16384",
         "CREATE TABLE IF NOT EXISTS cluster (id)",
         """
@@ -161,7 +161,8 @@ final class InboxFile {
                     "DELETE FROM events WHERE participant = $1 AND shard = $2 AND position >= $3", who, Value(at + 1),
                     Value(oldest.position))
             }
-            // The shard may close its last windows again, with other sums. It still has those that stay.
+            // The shard may close its last windows again with other sums, so their reports are deleted here. The shard
+            // still has the reports that remain valid.
             if topology.slots.home(of: participant) == fork.shard {
                 try database.run(
                     """
@@ -185,7 +186,7 @@ final class InboxFile {
             guard let fork = forks[shard]?[old], fork.epoch >= known.epoch else {
                 return Inbox.Page(next: cursor, needsFork: (shard, old))
             }
-            // There was one more recovery, which the file has yet to follow.
+            // There was another disaster recovery, whose epoch the file has not entered yet.
             if fork.epoch > known.epoch { continue }
             while lost.count < limit, cursor.marks[at].time > fork.time.rawValue,
                 let row = try database.run(

@@ -50,7 +50,7 @@ package final class MessageStore: Sendable {
         let rows: [Row]
         let bindings: [Binding]
         let size: Int
-        /// The rivals of the bindings; `nil` = it still waits. Only the writer's thread uses it.
+        /// The rivals of the bindings; `nil` = the write still waits. Only the writer's thread uses this.
         var result: Result<[[[UInt8]]], any Error>?
 
         init(rows: [Row] = [], bindings: [Binding] = []) {
@@ -64,7 +64,7 @@ package final class MessageStore: Sendable {
     private let reader: Worker<MessageDatabases>
     /// Searches and deletions run here, so that they delay no authorisation response.
     private let bulkReader: Worker<MessageDatabases>
-    /// By tenant.
+    /// The writes that wait for a commit, by tenant.
     private let waiting = Mutex<[UInt64: Deque<Write>]>([:])
     /// A day that the last commit could not write.
     private let failedDay = Mutex<BusinessDay?>(nil)
@@ -121,7 +121,7 @@ package final class MessageStore: Sendable {
         return rivals
     }
 
-    /// With an estimate for its key and its index.
+    /// The stored size of a row, including an estimate for its key and its index.
     private static func size(of row: Row) -> Int { row.bytes.count + 128 }
     private static let bindingSize = 512
 
@@ -288,7 +288,7 @@ package final class MessageStore: Sendable {
     }
 
     /// Throws while the store is down or full. After a failed put it writes too, because an unhealthy gateway may get
-    /// no payment that would show the recovery.
+    /// no payment that would show that the store works again.
     package func check() async throws {
         let failed = failedDay.withLock { $0 }
         let day = failed ?? BusinessDay(UInt16(clamping: time(nil) / 86_400))

@@ -21,7 +21,7 @@ extension ClearingNode {
     /// Applies the faults of an operator. They end unless the lease is renewed in time.
     func take(_ new: FaultLease) throws(Declined) {
         if lease?.owner == new.owner {
-            // It comes from a connection that its sender has given up.
+            // An older revision is ignored: it arrived late, on a connection that its sender has given up.
             guard new.faults.revision >= faults.revision else { return }
         } else if lease != nil, !faults.texts.isEmpty {
             throw Declined(why: "another command injects faults now: wait until 10 s after its end")
@@ -95,7 +95,7 @@ extension ClearingNode {
         attend(to: gate, on: id)
     }
 
-    /// Takes bytes from a connection. Returns those that the engine may have now.
+    /// Applies injected network faults to received bytes. Returns the bytes that are not held back.
     func throughGate(_ bytes: UnsafeRawBufferPointer, from id: ConnectionID) -> UnsafeRawBufferPointer {
         guard let gate = gates[id] else { return bytes }
         defer { attend(to: gate, on: id) }
@@ -119,7 +119,7 @@ extension ClearingNode {
     /// Resets the connection if its gate requires it. Otherwise schedules the release of what waits there.
     private func attend(to gate: LinkGate, on id: ConnectionID) {
         if !gate.isBroken { return awaitRelease(of: gate) }
-        // Not now, because the TLS session of the connection may be at work.
+        // The abort is deferred, because the connection's TLS session may be in the middle of a call.
         let node = NIOLoopBound(self, eventLoop: loop)
         loop.execute { node.value.connections[id]?.abort(reset: true) }
     }
@@ -169,7 +169,7 @@ extension NodeFaults {
         return links.first { $0.peer == peer.rawValue } ?? Link(peer: peer.rawValue)
     }
 
-    /// It may be any number, and none may end the process.
+    /// The injected clock offset. The multiplication wraps, so that no input can crash the process.
     var clockMicroseconds: Int64 { clockMilliseconds &* 1_000 }
 }
 

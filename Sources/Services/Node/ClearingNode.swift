@@ -58,7 +58,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
     /// The active injected faults, and what they did on connections that have ended.
     var faults = NodeFaults()
     var faultReport = NodeFaultReport()
-    /// Who has sent the faults, and the timer that ends them. `nil` = they are those of the start.
+    /// Who has sent the faults, and the timer that ends them. `nil` = no operator holds a lease.
     var lease: (owner: UInt64, timer: Scheduled<Void>)?
     /// `nil` if this node takes no faults.
     let diskGate: DiskGate?
@@ -94,7 +94,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
 
     // MARK: Loop iterations
 
-    /// Starts the recovery from disk. The engine accepts requests when the recovery is complete.
+    /// Starts the log replay from disk. The engine accepts requests when the replay is complete.
     func start(disks: DiskThreads) {
         readFaults()
         self.disks = disks
@@ -122,7 +122,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         if let nextTick, nextTick.due <= due { return }
         nextTick?.timer.cancel()
         let wait = TimeAmount.nanoseconds(Int64((due - now).nanoseconds))
-        // It fails only while the event loop ends.
+        // Scheduling fails only while the event loop shuts down.
         nextTick = try? (due, loop.assumeIsolated().scheduleCallback(in: wait, handler: self))
     }
 

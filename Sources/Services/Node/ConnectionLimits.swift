@@ -30,7 +30,7 @@ package struct ConnectionLimits {
     /// its next log file stops. Without this reserve, anybody could stop the node by opening many connections.
     private static let reserved = 512
     private static let fewest = 64
-    /// So many clients above the limit get the reason for their refusal. This takes up to 2 seconds, and a descriptor
+    /// This many clients above the limit get the reason for their refusal. This takes up to 2 seconds, and a descriptor
     /// of the reserve.
     private static let turnedAway = 64
     /// If all callers hang up at the same time, the event loop closes this many connections in one pass. Each takes up

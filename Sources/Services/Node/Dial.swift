@@ -12,7 +12,8 @@ final class Dial {
     private let failed: (_ reason: String, _ isNew: Bool) -> Void
     /// The last reason that was reported as new. It is not new again before a connection has succeeded.
     private var reported: String?
-    /// Failures in a row before one is new. When a whole cluster starts, the first attempts always fail.
+    /// The number of consecutive failures before one is reported as new. When all nodes of a cluster start together,
+    /// the first attempts always fail.
     private static let timeout = 6
 
     /// - Parameters:

@@ -73,7 +73,7 @@ struct DiskPerformer: ~Copyable {
         case .sync(let name):
             let file = try files.descriptor(name)
             try check(suanpan_sync_data(file), "fdatasync of", name)
-            // Drop checkpoints and runs from the page cache: nodes seldom read them.
+            // Drop checkpoints and sorted runs from the page cache: nodes seldom read them.
             if !name.isSegment { posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED) }
         case .read(let name, let offset, let count): return .bytes(try read(name, offset, count))
         case .remove(let name):

@@ -50,7 +50,7 @@ package final class LinkGate {
         return []
     }
 
-    /// Takes bytes from the connection. Returns those that the engine may have now.
+    /// Passes received bytes through the gate. Returns the bytes that are not held back.
     package func receive(_ bytes: UnsafeRawBufferPointer, now: MonotonicTime) -> UnsafeRawBufferPointer {
         if !isBroken {
             guard incoming.mustWait else { return bytes }
@@ -94,8 +94,8 @@ private struct Direction {
         var part: OutputQueue.Part
     }
 
-    /// With a rate, large parts are released in pieces of this size, as on a slow link. If they came whole, the other
-    /// node would hear nothing for seconds, and end the connection.
+    /// With a rate, large parts are released in pieces of this size, as on a slow link. If they arrived all at once,
+    /// the other node would hear nothing for seconds, and end the connection.
     private static let pieceBytes = 16 << 10
 
     var distance: MonotonicTime.Span

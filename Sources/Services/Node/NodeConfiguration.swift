@@ -21,7 +21,7 @@ package struct NodeConfiguration: Sendable {
     package var node: NodeID
     /// An IP address, from which the node also connects to other nodes. 0.0.0.0 = all addresses of the machine.
     package var listen: (address: String, port: UInt16)
-    /// On 127.0.0.1.
+    /// The port of the admin server, which listens on 127.0.0.1.
     package var adminPort: UInt16
     /// Absolute path of the directory with the log and the checkpoints.
     package var dataDirectory: String

@@ -84,7 +84,7 @@ final class StartingNode: NodeStage {
         scheduleStep()
     }
 
-    /// Those who are still trusted connect again.
+    /// Closes the connections. Peers that are still trusted connect again.
     func certificatesReloaded(isRenewed: Bool) { close() }
 
     func drain() { ports.end(.stopped) }

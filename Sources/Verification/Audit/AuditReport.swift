@@ -54,7 +54,7 @@ package struct AuditReport: Codable, Hashable, Sendable {
             return paid > received ? paid - received : received - paid
         }
 
-        /// The same balance. What is in flight and what is overpaid cancel each other.
+        /// The balance after the amounts in flight and overpaid are offset against each other.
         var net: Balance {
             var net = self
             net.inFlight -= min(inFlight, overpaid)
@@ -118,14 +118,14 @@ package struct AuditReport: Codable, Hashable, Sendable {
             package var currency: UInt16
         }
 
-        /// The side that goes on may have millions of payments, so it lists only its first ones. The others list all.
+        /// The branch that is kept may have millions of payments, so it lists only this many. The others list all.
         static let mostKept = 100_000
 
         package var shard: ShardID
         package var nodes: [NodeID]
         /// The first entry that differs.
         package var since: LogIndex
-        /// Whether this is the side that goes on: that of a quorum, or else the newest one.
+        /// Whether the shard continues with this branch: the one that a quorum has, or else the newest one.
         package var isKept: Bool
         package var payments: [Payment] = []
         package var count = 0
@@ -196,7 +196,7 @@ package struct AuditReport: Codable, Hashable, Sendable {
     package var replicasCompared = 0
     /// Number of run files that were read, on all nodes.
     package var runsChecked = 0
-    /// Number of slots and refund rows from before the replay's start that no run could confirm.
+    /// Number of slots and refund rows from before the replay's start that no sorted run could confirm.
     package var takenAsGiven = 0
     /// What was not checked because of the audit's scope. The verdict says nothing about it.
     package var leftOut: [String] = []

@@ -73,7 +73,7 @@ struct SimScenario {
         world.replicas = cluster.replicas
         world.spares = added.count
         world.sites = cluster.places + added.map { (city: $0, dataCentre: $0) }
-        // So that every shard has some.
+        // Enough participants that every shard has some.
         world.participants = max(world.participants, 5 * cluster.shards)
     }
 

@@ -58,9 +58,9 @@ package struct Exchange: Sendable {
         }
     }
 
-    /// That of the source leg.
+    /// The id of the source leg.
     package let id: TransactionID
-    /// `nil` = the provider was not notified of it. That needs a lost file.
+    /// `nil` = the provider was not notified of the source leg, which happens only after its file was lost.
     package internal(set) var sourceLeg: Leg?
     package internal(set) var destinationLeg: Leg?
     /// The provider's verdict, which never changes to the payer's favour. `nil` = it takes the price.
@@ -146,7 +146,7 @@ package struct Exchange: Sendable {
 
     /// - Parameter cause: the payee's refund, or the destination leg that has failed.
     private mutating func repay(because cause: TransactionID, delivered: UInt64) -> Instruction? {
-        // It may still be accepted, so no other one is sent.
+        // The last repayment may still be accepted, so it is sent again instead of a new one.
         if let repayment, repayment.rejection == nil { return repayment.record }
         guard let source = sourceLeg?.payment, let debt = debt(delivered: delivered), debt.debtor == source.creditor
         else { return nil }
@@ -164,7 +164,7 @@ package struct Exchange: Sendable {
 struct Repayment: Sendable {
     let record: Instruction
     let cause: TransactionID
-    /// From 0.
+    /// The number of this try, counted from 0.
     let attempt: UInt64
     /// `nil` = it may still be accepted.
     var rejection: Outcome?

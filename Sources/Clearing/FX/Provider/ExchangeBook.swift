@@ -34,7 +34,7 @@ package struct ExchangeBook {
     }
 
     private let store: any ExchangeStore
-    /// Those of the provider's participants.
+    /// The currencies of the provider's participants.
     private let currencies: [ParticipantID: UInt16]
     private let rates: RateTable
     private let now: WallTime
@@ -80,7 +80,7 @@ package struct ExchangeBook {
             }
             try receive(line, as: \.sourceLeg, of: exchange)
         } else if let id = payment.sourceLegID, currencies[payment.id.debtor] != nil {
-            // Its refund may have come first.
+            // A refund of this destination leg may have arrived before the leg itself.
             if outcome == .accepted { try store.remove(payment.id) }
             try receive(line, as: \.destinationLeg, of: store.exchange(id) ?? Exchange(id))
         } else if outcome == .reserved, currencies[payment.authoriser ?? .none] != nil {
@@ -145,7 +145,7 @@ package struct ExchangeBook {
     /// The step's record will never be accepted.
     ///
     /// - Parameters:
-    ///   - outcome: that of its id. If that is `accepted`, another record has the id.
+    ///   - outcome: the outcome of the record's id. If it is `accepted`, another record has the id.
     ///   - isNews: `false` if the id was decided before. A provider with an older file goes through all its old tries.
     private func fail(_ step: Step, _ outcome: Outcome?, isNews: Bool = false) throws {
         guard let outcome, outcome != .dayNotOpen, var exchange = try waiting(for: step) else { return }

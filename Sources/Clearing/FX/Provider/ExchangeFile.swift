@@ -44,7 +44,7 @@ package final class ExchangeFile: ExchangeStore {
         return file
     }
 
-    /// Opens the file. An empty one is that of a new provider.
+    /// Opens the file. An empty file means a new provider.
     package init(path: String) throws {
         try Self.require(path)
         (self.path, database) = (path, try SQLite(path: path, setUp: Self.setUp))

@@ -104,7 +104,7 @@ extension Gateway {
         try await reader.openDays(of: reader.topology.slots.home(of: sender))?.lowerBound ?? .none
     }
 
-    /// Those of a sender's ids that the ledger has rejected, or whose day has closed without them.
+    /// The ids among `ids` that the ledger has rejected, or whose day has closed without them.
     private func neverAccepted(_ ids: Set<TransactionID>, of sender: ParticipantID) async throws -> Set<[UInt8]> {
         guard !ids.isEmpty, let client = members[sender]?.client else { return [] }
         // The days come first: an id may be accepted between a query and the end of its day.

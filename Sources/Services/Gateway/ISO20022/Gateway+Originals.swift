@@ -10,7 +10,8 @@ import SuanpanProducts
 /// A payer chooses all references but the MsgId of the gateway, and may copy those of another bank. So only payments
 /// count that the ledger has shown to the caller, and of them only those that the message can mean.
 extension Gateway {
-    /// So many payments are looked up for one transaction. With more, the caller must say more about the original.
+    /// At most this many payments are looked up for one transaction. With more, the caller must say more about the
+    /// original.
     static let mostCandidates = 1_000
     /// For so many milliseconds after a request, a response may mean it: twice the longest authorisation timeout.
     private static let responseSpan: UInt64 = 1_200_000

@@ -9,7 +9,7 @@ final class CallerConnection {
     private struct OpenRequest {
         let route: String
         let isRead: Bool
-        /// It may be thousands of payments.
+        /// Whether the request may cover thousands of payments, as a batch or a statement does.
         let isBulk: Bool
         let start: NIODeadline
         var held: [(quota: Quota, count: Int)] = []
@@ -159,7 +159,7 @@ final class CallerConnection {
     private func closed() {
         http = nil
         if isCounted { listener.connections.release(1, of: caller) }
-        // What changes something runs to its end. Otherwise a lost connection would leave half a batch.
+        // Only reads are cancelled. Cancelling a write when its connection is lost could leave half a batch.
         if open?.isRead == true { cancel() }
         release()
     }

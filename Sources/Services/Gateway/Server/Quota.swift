@@ -9,9 +9,9 @@ package struct GatewayLimits: Sendable {
     package var requests = (each: 1_024, all: 8_192)
     /// Batches and statements. Each may be thousands of records for the nodes.
     package var bulkRequests = (each: 4, all: 16)
-    /// Of the bodies of open requests, and of long responses that have not left.
+    /// The bytes in the bodies of open requests, and in long responses that are not sent yet.
     package var bytes = (each: 32 << 20, all: 128 << 20)
-    /// For each caller. A caller that has paused for a second may send as many at once.
+    /// The rate limit of each caller. After a pause of a second, a caller may send this many requests at once.
     package var requestsPerSecond = 10_000.0
     /// Connections that count for no caller yet.
     package var handshakes = 1_024

@@ -16,7 +16,7 @@ package struct Archive: Sendable {
     package let duckDB: DuckDB
     /// Ascending.
     package private(set) var completeWindows: [WindowID] = []
-    /// Whoever shows a result must name them.
+    /// The gaps of the archive. Every result that is shown must mention them.
     package private(set) var gaps: [Gap]
     /// The number of outcomes in the complete windows.
     package private(set) var outcomeCount = 0

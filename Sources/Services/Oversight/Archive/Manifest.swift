@@ -7,7 +7,7 @@ import SuanpanText
 /// The files of a complete window. It is written last, so a window is complete exactly if it has one.
 struct Manifest: Codable {
     struct File: Codable {
-        /// From the archive's folder.
+        /// The file's path, relative to the archive's folder.
         var path: String
         var bytes: Int
         var sha256: String
@@ -72,7 +72,7 @@ struct ExportProgress: Codable {
 extension WindowID {
     static func + (window: WindowID, count: Int) -> WindowID { WindowID(window.rawValue + UInt32(count)) }
 
-    /// It stops at zero, which stands for no window.
+    /// The subtraction stops at zero, which stands for no window.
     static func - (window: WindowID, count: Int) -> WindowID {
         WindowID(UInt32(clamping: Int(window.rawValue) - count))
     }

@@ -8,7 +8,7 @@ extension ArchiveWriter {
         var path: String
         var window: WindowID
         var shard: ShardID
-        /// Its outcomes, and how many of them are lost.
+        /// The number of outcomes in the part, and how many of them are lost.
         var outcomes, lost: Int
     }
 

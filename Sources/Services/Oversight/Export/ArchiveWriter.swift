@@ -19,7 +19,7 @@ package final class ArchiveWriter: Sendable {
     /// Orders the writes of `cursor` and `gaps`. Tasks must not wait for a sync, so it is not the lock of `state`.
     private let storing = Mutex(())
 
-    /// All outcomes before it are in parts.
+    /// All outcomes before this cursor are stored in the archive's parts.
     package var cursor: FeedCursor { state.withLock { $0.cursor } }
     /// Each window up to this one has a manifest or a gap.
     package var checked: WindowID { state.withLock { $0.checked } }

@@ -41,7 +41,7 @@ package final class Exporter: Sendable {
         /// A window waits for the outcomes before this cursor.
         var wanted: FeedCursor?
         var reported: Set<Gap>
-        /// It follows the batch.
+        /// A new epoch that the archive enters after `batch` is written.
         var news: NewEpoch?
     }
 
@@ -91,7 +91,7 @@ package final class Exporter: Sendable {
         }
     }
 
-    /// - Parameter waits: for the recovery of a cluster that was started from old copies of its disks.
+    /// - Parameter waits: whether to wait for the disaster recovery of a cluster started from old disk copies.
     private func receive(waits: Bool) async throws {
         for attempt in 0... {
             do {
@@ -113,7 +113,7 @@ package final class Exporter: Sendable {
         for try await events in client.events(filter: .instructed, from: start) {
             let (shard, epoch) = (events.shard, events.cursor.epoch(of: events.shard))
             if entered.contains(shard) {
-                // After an interrupted recovery, all shards go on to the epoch of the next one.
+                // After an interrupted disaster recovery, all shards move to the epoch of the next attempt.
                 if epoch == news.cursor.epoch(of: shard) { continue } else { return }
             }
             guard epoch == start.epoch(of: shard) else {
@@ -243,7 +243,8 @@ package final class Exporter: Sendable {
 
     // MARK: - Requests
 
-    /// It waits for a cluster that is down. `check` reports that, and decides whether the export ends.
+    /// Returns the open window, and retries while the cluster is down. `check` reports that, and decides whether the
+    /// export ends.
     private func openWindow() async throws -> WindowID {
         while true {
             if let windows = try? await client.windows() { return windows.open }

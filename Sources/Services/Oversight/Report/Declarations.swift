@@ -21,7 +21,7 @@ package struct Declarations: Sendable {
     private static let required = ["participant", "day", "currency"]
 
     package private(set) var errors: [LineError] = []
-    /// In minor units. `nil` = two lines differ, so neither counts.
+    /// The declared amounts, in minor units. `nil` = two lines differ, so neither counts.
     private var owed: [Key: (amount: UInt64?, origin: String)] = [:]
     private let currencies: [ParticipantID: String]
 

@@ -100,7 +100,7 @@ extension Report {
 }
 
 extension Report.Section {
-    /// They make a table too wide.
+    /// The section without its columns of account tokens, which make a table too wide.
     fileprivate var withoutTokens: Self {
         func kept(_ row: [String]) -> [String] { zip(columns, row).filter { !$0.0.hasSuffix("Token") }.map(\.1) }
         return Self(name: name, title: title, note: note, columns: kept(columns), rows: rows.map(kept))

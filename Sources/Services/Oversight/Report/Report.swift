@@ -21,7 +21,7 @@ package struct Report: Sendable {
         func sum(_ column: String) -> Int { self[column].compactMap { Int($0) }.reduce(0, +) }
     }
 
-    /// In the order of the page.
+    /// The names of the sections, in the order of the page.
     private static let names = [
         "activity", "reserves", "large-values", "cross-border", "success", "rejections", "recoveries", "agreements",
     ]

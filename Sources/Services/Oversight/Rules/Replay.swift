@@ -10,7 +10,7 @@ package struct Replay: Sendable {
         "time", "payer", "payee", "amount", "merchant", "pattern", "payer_attempt", "payee_attempt",
     ]
 
-    /// Their `reference` is the data set's time, in microseconds since 1970.
+    /// The payments to replay. Each `reference` is the time in the data set, in microseconds since 1970.
     package private(set) var payments: [Instruction] = []
     /// The key file.
     package private(set) var key = CSVWriter(Label.columns)

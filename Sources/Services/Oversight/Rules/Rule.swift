@@ -35,7 +35,7 @@ package struct Rule: Sendable {
     }
 }
 
-/// Why a rule has no result. The other rules go on.
+/// Why a rule has no result. The other rules are still evaluated.
 package struct RuleError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Counted from 1; `nil` = the engine names none.
     package var line: Int?
@@ -48,7 +48,7 @@ package struct RuleError: Error, Hashable, Sendable, CustomStringConvertible {
 package struct Alert: Codable, Hashable, Sendable {
     package static let mostPayments = 1_000
 
-    /// It follows from rule, account and day.
+    /// The alert's id, derived from rule, account and day.
     package var id: String
     package var rule: String
     /// `YYYY-MM-DD`.
@@ -61,7 +61,7 @@ package struct Alert: Codable, Hashable, Sendable {
     package var figure: Int64
     /// How many payments prove the alert.
     package var paymentCount: Int
-    /// Their ids, at most `mostPayments`.
+    /// The ids of the payments that prove the alert, at most `mostPayments`.
     package var payments: [String]
 }
 

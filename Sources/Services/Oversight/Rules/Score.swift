@@ -45,7 +45,7 @@ package struct Score: Encodable, Hashable, Sendable {
     package let labelled: Int
     /// The key's attempts of this pattern.
     package let attempts: Int
-    /// Those with an account that the rule has alerted. For a pattern without a rule, any rule counts.
+    /// The attempts with an account that the rule has alerted. For a pattern without a rule, any rule counts.
     package let found: Int
     package let precision: Double?
     package let recall: Double?

@@ -31,7 +31,8 @@ package struct Spark: Sendable {
                 results[rule.name] = .failure(error)
             }
         }
-        // Spark takes long to start, so one process runs all rules. It ends at a broken one, and the next one goes on.
+        // Spark takes long to start, so one process runs all rules. A broken rule ends the process, and a new process
+        // continues with the remaining rules.
         while case let open = rules.filter({ results[$0.name] == nil }), !open.isEmpty {
             let (lines, error) = try await execute(views + open.map(Self.statements).joined())
             guard lines.contains("ready") else { throw Failure(.query, "Spark has failed: \(error)") }
@@ -53,7 +54,7 @@ package struct Spark: Sendable {
         return text + "SELECT 'ready';\n"
     }
 
-    /// They print one line. As a literal, the rule cannot be more than one statement.
+    /// The SQL statements for a rule, which print one line. As a literal, the rule cannot be more than one statement.
     private static func statements(of rule: Rule) -> String {
         """
         EXECUTE IMMEDIATE \(literal("CREATE OR REPLACE TEMP VIEW findings AS " + rule.sql));

@@ -11,7 +11,7 @@ package struct Trace: Encodable, Sendable {
     package struct Bounds: Sendable {
         /// How many payments in a row are followed after the stolen ones.
         package var hops: Int
-        /// From the last stolen payment.
+        /// How long the money is followed, counted from the last stolen payment.
         package var seconds: Double
         /// The smallest part of a payment that is followed further, in minor units.
         package var minimum: Int64
@@ -80,9 +80,9 @@ package struct Trace: Encodable, Sendable {
     package let gaps: [Gap]
     /// The archive's end, in ledger time.
     package let completeUntil: WallTime
-    /// In the order of their first hop.
+    /// The traced payments, in the order of their first hop.
     package private(set) var payments: [Step]
-    /// In the same order.
+    /// The accounts that the money has reached, in the order of their first hop.
     package private(set) var accounts: [Holder] = []
     package private(set) var refunded: Int64 = 0
     /// Whether the trace has ended because it has the most payments that it may have.

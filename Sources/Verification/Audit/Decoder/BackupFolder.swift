@@ -36,7 +36,7 @@ final class BackupFolder: NumberedFiles {
         var runs: [String] = []
     }
 
-    /// Checkpoints and runs have the names and the bytes that they have on a node.
+    /// Checkpoints and sorted runs have the names and the bytes that they have on a node.
     let files: NodeReader
     let topology: ClusterTopology
     private(set) var bases: [Base] = []

@@ -14,7 +14,7 @@ enum DirectoryItem: Hashable {
     /// What a change of a block leaves, and pages contain: a numbered row. `nil` = the row is empty.
     case blockRow(Int, AccountBlock?)
 
-    /// Identifies the record that a change replaces.
+    /// Identifies the directory item that a change replaces.
     enum Key: Hashable {
         case participant(ParticipantID)
         case permission(instructing: ParticipantID, debtors: Permission.Debtors)

@@ -3,7 +3,7 @@ import SuanpanClearingModel
 /// The first 64 bytes of a data entry's payload (docs/reference/entries.md, "Header").
 struct EntryHead {
     static let size = 64
-    /// Also the schema of states.
+    /// The schema version of entries, and also of ledger states.
     static let schema: UInt16 = 13
     static let recordSize = 128
 

@@ -1,6 +1,6 @@
 import SuanpanClearingModel
 
-/// A slot of the index, as memtables and runs have it (docs/reference/entries.md, "The index").
+/// A slot of the index, as memtables and sorted runs have it (docs/reference/entries.md, "The index").
 struct Slot: Hashable {
     static let size = 16
 
@@ -18,7 +18,7 @@ struct Slot: Hashable {
     var digest: UInt64 { ShardModel.mixed(ShardModel.mixed(0, fingerprint), word) }
 }
 
-/// A version of a refund row, as memtables and runs have it.
+/// A version of a refund row, as memtables and sorted runs have it.
 struct RowBytes {
     static let size = 32
 

@@ -51,7 +51,7 @@ final class JournalFile {
             guard let bytes = file.bytes(offset, min(Self.chunkBytes, size - offset)) else {
                 return findings.unchecked("\(path): \(String(cString: strerror(errno))) at offset \(offset)")
             }
-            // The next chunk begins with the first line that is not whole in this one.
+            // The next chunk begins with the first line that is incomplete in this one.
             let start = offset
             bytes.withUnsafeBytes { chunk in
                 while let text = Self.line(in: chunk, at: offset - start) {
@@ -71,7 +71,7 @@ final class JournalFile {
             if offset < size {
                 findings.unchecked("\(path), line \(number + 1): too long for a journal line")
             } else {
-                // Its writer was killed or is still writing.
+                // The journal's writer was killed or is still writing.
                 findings.note("\(path): the last line is incomplete and was ignored")
             }
         }

@@ -109,7 +109,7 @@ struct WriteBatchHeader {
     }
 }
 
-/// One record of the log, without its payload. docs/reference/log.md describes the fields.
+/// One log record, without its payload. docs/reference/log.md describes the fields.
 package struct WrittenRecord: Sendable {
     static let size = 64
 

@@ -38,8 +38,8 @@ package final class LogFollower {
 
     // MARK: Following
 
-    /// Data was written to a segment. Calls `body` with each record and its payload. The payload is valid only inside
-    /// `body`.
+    /// Data was written to a segment. Calls `body` with each log record and its payload. The payload is valid only
+    /// inside `body`.
     ///
     /// - Returns: what is wrong with the write; `nil` if it is correct. Writes that are not write batches (headers and
     ///   tables of segments) are ignored.

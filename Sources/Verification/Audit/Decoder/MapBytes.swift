@@ -4,7 +4,8 @@ import SuanpanClearingModel
 struct MapBytes {
     var number: UInt64
     var founding: UInt64
-    /// Without nodes. It has the first placements, because they give the directory its room for participants.
+    /// The topology without its nodes. It has the first placements, because they give the directory its room for
+    /// participants.
     var topology: ClusterTopology
     /// For each loss of a quorum: the ledger time up to which the kept log was known to be committed.
     var losses: [(shard: Int, epoch: Epoch, certainAt: UInt64)] = []

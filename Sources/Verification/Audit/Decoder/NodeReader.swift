@@ -13,14 +13,14 @@ final class NodeReader: NumberedFiles {
     private let memory: (any DataFiles)?
 
     private(set) var replica: ReplicaID?
-    /// One log for each shard. A shard without records has an empty log.
+    /// One log for each shard. A shard without log records has an empty log.
     private(set) var logs: [ReplicaLog]
     private(set) var bytesRead = 0
 
     private var walk: SegmentWalk?
     private var generations: [UInt64: LogPosition] = [:]
     private var highestSynced = LogPosition(0)
-    /// The damaged regions of the log. If only the payload of a record is damaged, also the record.
+    /// The damaged regions of the log. If only the payload of a log record is damaged, also the record.
     private var damage: [(text: String, record: WrittenRecord?)] = []
     /// The log was truncated while it was being read, so the data that was read is outdated.
     private(set) var isStale = false
@@ -242,7 +242,7 @@ final class NodeReader: NumberedFiles {
         return walk.header(FileWindow(file, buffer), FileHeader.size)?.synced
     }
 
-    /// Compares the table of a sealed segment with its write batches. If the write batches are damaged, the records
+    /// Compares the table of a sealed segment with its write batches. If the write batches are damaged, the log records
     /// come from the table.
     private func compare(
         _ footer: SegmentFooter?, _ walk: SegmentWalk, after batch: UInt64, _ records: inout [WrittenRecord]

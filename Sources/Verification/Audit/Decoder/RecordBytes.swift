@@ -45,7 +45,7 @@ struct RecordBytes {
     @inline(__always) var timeoutOrReason: UInt64 { UInt64(field(at: 54, UInt16.self)) }
     @inline(__always) var agreement: UInt64 { field(at: 88) }
 
-    /// Of a payment that needs authorisation.
+    /// The participant that must authorise the payment. Valid only if the payment needs authorisation.
     var authoriser: UInt64 { authorisedBy == .debtor ? debtor : creditor }
 
     /// Whether all fields are zero but the two ids and the kind.

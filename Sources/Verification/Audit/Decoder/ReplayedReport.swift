@@ -34,7 +34,7 @@ package struct ReplayedRow: Hashable, Sendable {
 package struct ReplayedReport: Hashable, Sendable {
     package let window: WindowID
     package let rows: [ReplayedRow]
-    /// Of all bytes of the report, as defined in docs/reference/entries.md.
+    /// The hash of all bytes of the report, as defined in docs/reference/entries.md.
     package let hash: UInt64
 
     init(window: WindowID, rows: [ReplayedRow], key: SipKey) {

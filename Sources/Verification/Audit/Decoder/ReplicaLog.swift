@@ -46,9 +46,9 @@ package struct DurableVote: Hashable, Sendable {
     package init() {}
 }
 
-/// The log of one shard, as the records of one node describe it (docs/reference/log.md, "Replaying").
+/// The log of one shard, as the log records of one node describe it (docs/reference/log.md, "Replaying").
 struct ReplicaLog {
-    /// If a gap has more entries than this, the record is broken.
+    /// If a gap has more entries than this, the log record is broken.
     static let maximumGap: UInt64 = 1 << 26
 
     private(set) var hasRecords = false
@@ -63,7 +63,7 @@ struct ReplicaLog {
     private(set) var startIndex: UInt64 = 0
     private(set) var startTerm: UInt64 = 0
     private var isStarted = false
-    /// The term of the last entry, according to its own record or to the record after it.
+    /// The term of the last entry, according to its own log record or to the record after it.
     private var endTerm: UInt64 = 0
     private(set) var hardState = DurableVote()
     var hint: UInt64 { hardState.hint.rawValue }
@@ -105,9 +105,9 @@ struct ReplicaLog {
     /// The membership in force at an index.
     func voters(at index: UInt64) -> Voters? { memberships.last { $0.index <= index }?.voters }
 
-    // MARK: - Replaying records
+    // MARK: - Replaying log records
 
-    /// Applies the next record of the log. Returns `false` if the record contradicts the format.
+    /// Applies the next log record. Returns `false` if it contradicts the format.
     mutating func apply(_ record: WrittenRecord, segment: UInt64, membership: Voters?) -> Bool {
         hasRecords = true
         let (index, term, previousTerm) = (record.index.rawValue, record.term.rawValue, record.previousTerm.rawValue)
@@ -160,9 +160,9 @@ struct ReplicaLog {
         endTerm = term(index - 1) ?? previousTerm
     }
 
-    /// A record tells that the log ends at `index` with an entry of this term. If the last entry here has another term,
-    /// then a truncation and the entries after it were lost. All entries that are not known to be committed may then be
-    /// wrong (docs/reference/log.md, "Replaying").
+    /// A log record tells that the log ends at `index` with an entry of this term. If the last entry here has another
+    /// term, then a truncation and the entries after it were lost. All entries that are not known to be committed may
+    /// then be wrong (docs/reference/log.md, "Replaying").
     private mutating func end(at index: UInt64, _ term: UInt64) -> Bool {
         if index < last { truncate(from: index + 1, after: term) }
         if isStarted, endTerm != term { distrust(through: last) }

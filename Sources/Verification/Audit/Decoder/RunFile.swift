@@ -27,7 +27,7 @@ struct RunName {
     struct Blocks {
         /// The checksum of each block; `nil` = it is damaged or cut off.
         var checksums: [UInt32?] = []
-        /// The digest of the index before the run's first ordinal; `nil` if the first block is damaged.
+        /// The digest of the index before the sorted run's first ordinal; `nil` if the first block is damaged.
         var startDigest: UInt64?
         /// What is wrong with a block whose checksum is right.
         var fault: String?
@@ -75,7 +75,7 @@ struct RunName {
         let room = Self.contentBytes / size
         let homes = UInt64((UInt128(capacity) * 8 + UInt128(7 * room - 1)) / UInt128(7 * room))
         let firstPage = blocks.checksums.count
-        // A search begins at the home page of a fingerprint, and goes on only through full pages.
+        // A search begins at the home page of a fingerprint, and continues only through full pages.
         var (firstHome, last): (UInt64, UInt64) = (0, 0)
         while blocks.checksums.count < min(all, UInt64(count) + 1) {
             let page = UInt64(blocks.checksums.count - firstPage)

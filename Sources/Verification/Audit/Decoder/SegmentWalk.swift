@@ -47,7 +47,7 @@ struct SegmentWalk {
 
     private(set) var position = FileHeader.size
     private(set) var lastBatch: UInt64 = 0
-    /// Checksum of all record headers so far, in order. The table of a sealed segment must have the same one.
+    /// Checksum of all log record headers so far, in order. The table of a sealed segment must have the same one.
     private(set) var tableCRC: UInt32 = 0
     private(set) var recordCount = 0
     private(set) var isDamaged = false
@@ -84,8 +84,8 @@ struct SegmentWalk {
         return header
     }
 
-    /// Reads on to the end of the log, and past damaged write batches. `damage` gets the offset of each damage, and the
-    /// record if only its payload is damaged. Returns the number of bytes that were read.
+    /// Continues reading to the end of the log, and past damaged write batches. `damage` gets the offset of each
+    /// damage, and the log record if only its payload is damaged. Returns the number of bytes that were read.
     mutating func advance(
         _ bounds: Bounds, buffer: ScratchBuffer, records: inout [WrittenRecord],
         generations: inout [UInt64: LogPosition],
@@ -122,7 +122,7 @@ struct SegmentWalk {
         return window.bytesRead
     }
 
-    /// Reads the records of a write batch. Returns `false` if it is a torn write batch at the end of the log. Its
+    /// Reads the log records of a write batch. Returns `false` if it is a torn write batch at the end of the log. Its
     /// records are discarded.
     private mutating func take(
         _ header: WriteBatchHeader, _ window: FileWindow, isDurable: Bool, _ records: inout [WrittenRecord],
@@ -168,7 +168,7 @@ struct SegmentWalk {
         return batch.slice(start, record.length).crc() == record.checksum
     }
 
-    /// Reads the records of a write batch whose header is damaged. They are always at the same distance from the
+    /// Reads the log records of a write batch whose header is damaged. They are always at the same distance from the
     /// header.
     private mutating func salvage(_ window: FileWindow, _ records: inout [WrittenRecord]) {
         var batch: UInt64 = 0
@@ -185,7 +185,7 @@ struct SegmentWalk {
         lastBatch = max(lastBatch, batch)
     }
 
-    /// Reads the payload of a record and sets `isGood`.
+    /// Reads the payload of a log record and sets `isGood`.
     func verify(_ record: inout WrittenRecord) {
         guard record.length > 0 else { return record.isGood = true }
         let bytes = file.bytes(record.offset, min(record.length, WriteBatchHeader.maximumBytes))

@@ -6,7 +6,7 @@ final class BackupLog: CommittedLog {
     private(set) var base: UInt64 = 0
     private(set) var through: UInt64 = 0
     private(set) var epoch = Epoch.zero
-    /// Those of the bases that count.
+    /// The checkpoints of the backup's usable bases.
     private(set) var checkpoints: [CheckpointFile] = []
     private(set) var runs: [(name: String, node: NodeReader)] = []
     private let folder: BackupFolder

@@ -1,6 +1,6 @@
 import SuanpanClearingModel
 
-/// Checks the runs of one shard on all nodes, and with them what the replay had to believe of earlier ordinals.
+/// Checks the sorted runs of one shard on all nodes, and with them what the replay had to believe of earlier ordinals.
 final class RunCheck {
     private let model: ShardModel
     private let findings: Findings
@@ -8,11 +8,11 @@ final class RunCheck {
     private let buffer = ScratchBuffer()
     /// The digests of the index that names and first blocks state, by ordinal.
     private var digests: [UInt64: (value: UInt64, run: String)] = [:]
-    /// The runs of which one whole copy was read.
+    /// The sorted runs of which one intact copy was read.
     private var whole: [RunName] = []
-    /// The slots of facts that no run has shown yet.
+    /// The slots of facts that no sorted run has shown yet.
     private var unconfirmed: Set<Slot>
-    /// For each believed row: the newest version below the border, and the end of the run that has it.
+    /// For each believed row: the newest version below the border, and the end of the sorted run that has it.
     private var newest: [UInt64: (version: RefundBook.Version, end: UInt64)] = [:]
     /// Believed rows of which a merge may have dropped that version.
     private var replaced: Set<UInt64> = []
@@ -24,8 +24,8 @@ final class RunCheck {
     }
 
     /// - Parameters:
-    ///   - isPartial: leaves out the runs that have nothing to do with the replayed records.
-    ///   - progress: gets the number of bytes of each file that was read, and the part of the runs that is done.
+    ///   - isPartial: leaves out the sorted runs that have nothing to do with the replayed records.
+    ///   - progress: gets the number of bytes of each file that was read, and the part of the sorted runs that is done.
     func run(_ files: [(name: String, node: NodeReader)], isPartial: Bool, progress: (Int, Double) -> Void) {
         let holders = Dictionary(grouping: files, by: \.name)
         let runs = holders.keys.sorted().compactMap(RunName.init).filter { run in
@@ -35,7 +35,7 @@ final class RunCheck {
         }
         for (done, run) in runs.enumerated() {
             var checksums: [UInt32?] = []
-            // A live node may have merged the run meanwhile.
+            // A live node may have merged the sorted run meanwhile.
             for file in holders[run.text, default: []].compactMap({ $1.file($0) }) {
                 check(file, run, &checksums)
                 progress(file.size, Double(done + 1) / Double(runs.count))
@@ -114,7 +114,7 @@ final class RunCheck {
         }
     }
 
-    /// The ordinal from which whole runs reach the border without a gap.
+    /// The ordinal from which intact sorted runs reach the border without a gap.
     private func firstCovered(hasSlots: Bool) -> UInt64 {
         let ranges = whole.filter { $0.hasSlots == hasSlots }.map(\.ordinals).sorted { $0.upperBound > $1.upperBound }
         return ranges.reduce(model.restored.border) { $1.upperBound >= $0 ? min($0, $1.lowerBound) : $0 }
@@ -137,7 +137,8 @@ final class RunCheck {
             // A fact about an original that has just become too old may name a row before `firstOrdinal`.
             let isTooOld = payment.map { Int($0.day) + refunds.days <= Int(model.newestDay) } ?? false
             let end = found?.end ?? (isTooOld ? 0 : refunds.firstOrdinal)
-            // A row never disappears. But its last version is certain only if no later run is missing or hides one.
+            // A row never disappears. But its last version is certain only if no later sorted run is missing or hides
+            // one.
             let isCertain =
                 end >= border || (end >= firstRow && !replaced.contains(key)) || (sum == nil && found != nil)
             if !isCertain {

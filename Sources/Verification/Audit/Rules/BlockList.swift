@@ -2,7 +2,7 @@ import SuanpanClearingModel
 
 /// The blocked accounts, in the numbered rows in which pages bring them.
 struct BlockList {
-    /// Without empty rows.
+    /// The blocks by row number. Empty rows are left out.
     private(set) var rows: [Int: AccountBlock] = [:]
     private(set) var numbers: [DirectoryItem.Key: Int] = [:]
     /// By participant and scope, the accounts that have a row.

@@ -24,7 +24,7 @@ struct Authorisations: Equatable, BitwiseCopyable {
     var next: UInt64 = 0
     /// Payments that wait for the participant, and for those that it sponsors.
     var waiting = 0
-    /// The same for payments that it has instructed.
+    /// The number of waiting payments that the participant, or one that it sponsors, has instructed.
     var asking = 0
 }
 

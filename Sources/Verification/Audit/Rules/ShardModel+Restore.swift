@@ -88,7 +88,7 @@ extension ShardModel {
             let last = accounts.count - 1
             accounts[last].settled = try reader.money("a settled sum")
             accounts[last].prefunded = try reader.money("a prefunded sum")
-            // So far only of the settled windows.
+            // At this point the sum covers only the settled windows.
             accounts[last].closedDues = try reader.money("a sum of dues")
             accounts[last].closedNet = accounts[last].settled - accounts[last].closedDues
             let held = accounts[last].settled + accounts[last].prefunded
@@ -261,7 +261,7 @@ extension ShardModel {
             streams.begin(from: shard, to: other, confirmed: confirmed.number, closed: last.number, batches: batches)
             streams.begin(from: other, to: shard, applied: incoming[other].cursor.number)
             restoreFaults(other)
-            // Those of up to 64 windows, and of up to 8 batches that are resent.
+            // The waiting credits of up to 64 windows, and of up to 8 batches that are resent.
             for _ in 0..<(try reader.count("waiting credits", atMost: 72)) {
                 let rows = try reader.openCredits()
                 for row in rows { _ = try known(row.participant) }

@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 
 extension ShardModel {
-    /// Reads a run, and compares it with what the replay has decided within the run's ordinals.
+    /// Reads a sorted run, and compares it with what the replay has decided within the run's ordinals.
     ///
     /// - Parameters:
     ///   - read: as in `RunName.scan`.

@@ -4,7 +4,7 @@ import SuanpanClearingModel
 /// entry of a clearing shard".
 ///
 /// It applies one record after the other, in log order, in one thread. It shares no code with the ledger of the nodes.
-/// It forgets no id and no refund, so it needs no memtables, ceilings or runs.
+/// It forgets no id and no refund, so it needs no memtables, ceilings or sorted runs.
 final class ShardModel {
     struct Account: BitwiseCopyable {
         var id: UInt32
@@ -20,7 +20,7 @@ final class ShardModel {
         var isPayee = false
         var mayWithdraw = false
         var hasStandIn = false
-        /// It is indirect, and the shard does not know its sponsor yet.
+        /// The participant is indirect, and the shard does not know its sponsor yet.
         var lacksSponsor = false
         var decidesHere = false
         /// Whether its net debit cap was ever lowered, a withdrawal was booked without cover, or credits were taken
@@ -35,7 +35,7 @@ final class ShardModel {
         var closedDues: Int128 = 0
         /// Σ credits − Σ debits of all windows that are not settled.
         var net: Int128 = 0
-        /// In the open window.
+        /// The participant's totals in the open window.
         var totals = WindowTotals()
         /// Amounts reserved for payments that await authorisation.
         var reserved: Int128 = 0
@@ -64,7 +64,7 @@ final class ShardModel {
         var last = StreamCursor()
         var confirmed = StreamCursor()
         var unconfirmed: [Unconfirmed] = []
-        /// As the last closed batch said.
+        /// The window through which the credits are complete, according to the last closed batch.
         var completeThrough = WindowID.zero
         /// Rows of windows that ended before the rows were in a batch, oldest window first. In a new epoch, the rows
         /// of each batch that is resent come before them.
@@ -145,14 +145,14 @@ final class ShardModel {
     var windows = WindowState.first
     var closedThrough = WindowID.zero
     var settledThrough = WindowID.zero
-    /// Of the last closed windows, oldest first.
+    /// The reports of the last closed windows, oldest first.
     var reports: [ReplayedReport] = []
     /// What participants have paid and received in earlier windows that are not closed.
     var earlierTotals: [WindowID: [UInt32: WindowTotals]] = [:]
 
     /// Payments that await authorisation, by id.
     var reservations: [IDWords: Reservation] = [:]
-    /// Their sums, by the first eight bytes of their ids: debtor and instructing participant.
+    /// The sums of the reservations, by the first eight bytes of their ids: debtor and instructing participant.
     var reservedSums: [UInt64: Int128] = [:]
     var products: ProductBooks
 

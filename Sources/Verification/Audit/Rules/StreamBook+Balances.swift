@@ -13,7 +13,7 @@ extension StreamBook {
 
         var found: [BookKey: AuditReport.Balance] = [:]
         func add(_ key: BookKey, _ sum: WritableKeyPath<AuditReport.Balance, UInt128>, _ amount: UInt128) {
-            // Of the windows before `first`, some replay has only one sum.
+            // For the windows before `first`, the replay of some shard has only one combined sum.
             let windows = joined.first {
                 key.window < first ? $0.lowerBound < first && $0.contains(first) : $0.contains(key.window)
             }

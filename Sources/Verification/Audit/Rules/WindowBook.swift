@@ -33,7 +33,7 @@ final class WindowBook {
 
     private struct Window {
         var own: Reports
-        /// Of all windows up to this one. Only shards in an epoch after 0 add theirs.
+        /// The reports over all windows up to this one. Only shards in an epoch after 0 add theirs.
         var cumulative: Reports
         /// The last epoch in which a shard may have closed it.
         var closedIn = Epoch.zero
@@ -42,7 +42,7 @@ final class WindowBook {
         var settledShards = 0
     }
 
-    /// As the directory has decided.
+    /// The state of the windows, as the directory has decided it.
     private(set) var state = WindowState.first
     /// The epoch that the directory has begun, and that of its last settlement.
     private var epoch = Epoch.zero

@@ -13,7 +13,7 @@ struct HostileParticipant {
     static let maximumPending = 8
 
     private var random: SeededRandom
-    /// Its debits, and when it approves them.
+    /// The debits that the hostile participant holds, and when it will approve each.
     private var held: [(debit: Instruction, until: UInt64)] = []
 
     init(seed: UInt64) { random = SeededRandom(seed: seed ^ 0xBAD) }
@@ -39,7 +39,7 @@ struct HostileParticipant {
             return .submit(random.oneIn(2) ? guess.accepting : guess.rejecting(.debitDeclined))
         case 2 where workload.parameters.hasFetches: return workload.recall().map { .fetch($0.id) }
         case 3 where workload.parameters.hasFetches:
-            // It is the creditor of such a payment, which has never reached it.
+            // Fetches a failed payment that names this participant as creditor, but has never reached it.
             let failed = (0..<20).compactMap { _ in workload.recent.failed.recall(&random) }
             return failed.first { $0.creditor == Self.id && $0.id.instructing != Self.id }.map { .fetch($0.id) }
         case 4 where workload.parameters.hasBills:

@@ -19,11 +19,11 @@ struct SimulatedAgent {
         var pending: [UInt64: PaymentRequest] = [:]
         /// The transfers as they were when the program sent them.
         var transfers: [TransactionID: CentralBank.Transfer] = [:]
-        /// Those that are not to be sent again now.
+        /// The ids of the transfers that are not to be sent again now.
         var sent: Set<TransactionID> = []
         /// Transfers of days that the cluster has forgotten.
         var expired: [CentralBank.Transfer] = []
-        /// The same, by the token of the query for their participant's position.
+        /// Expired transfers, by the token of the query for their participant's position.
         var inquiries: [UInt64: CentralBank.Transfer] = [:]
         /// What the program does once more.
         var again: [PaymentRequest.Kind] = []
@@ -67,7 +67,7 @@ struct SimulatedAgent {
         depositors.beginLiveness(&bank)
     }
 
-    /// A recovery records its epoch at the central bank.
+    /// A disaster recovery records its epoch at the central bank.
     mutating func record(_ epoch: Epoch) { bank.record(epoch) }
 
     /// Whether the program ends now. It then starts again, and knows nothing.
@@ -122,7 +122,7 @@ struct SimulatedAgent {
 
     // MARK: Replies
 
-    /// The request with this token has ended. `nil` if an earlier run of the program has sent it.
+    /// The request with this token has ended. `nil` if an earlier boot of the program has sent it.
     mutating func ended(_ token: UInt64) -> PaymentRequest? {
         guard let intent = memory.pending.removeValue(forKey: token) else { return nil }
         // Hundreds of records are one step.
@@ -264,7 +264,7 @@ extension SimulatedClient {
             let progress = try work()
             agent!.stepEnded(progress, at: world.now)
         } catch CentralBank.Refusal.oldEpoch {
-            // A recovery is under way.
+            // A disaster recovery is under way.
             agent!.stepEnded(nil, at: world.now)
         } catch {
             world.fail("NoWindowRefused", "neither the agent nor the central bank refuses a window", "\(error)")

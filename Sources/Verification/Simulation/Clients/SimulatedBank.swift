@@ -4,17 +4,17 @@ import SuanpanClientCore
 /// Responds to the authorisation requests to some or all participants. How it does that changes every few seconds.
 struct SimulatedBank {
     private enum Behaviour: CaseIterable {
-        /// It responds within some milliseconds.
+        /// The bank responds within some milliseconds.
         case prompt
-        /// It responds within seconds, often after the deadline.
+        /// The bank responds within seconds, often after the deadline.
         case slow
-        /// It does not respond until its behaviour changes.
+        /// The bank does not respond until its behaviour changes.
         case silent
-        /// It approves and then declines, or the reverse.
+        /// The bank approves and then declines, or the reverse.
         case contradicting
-        /// It gives the same response several times.
+        /// The bank gives the same response several times.
         case repeating
-        /// It first gives a response that fits no request.
+        /// The bank first gives a response that fits no request.
         case careless
     }
 
@@ -40,7 +40,7 @@ struct SimulatedBank {
         self.random = random
     }
 
-    /// Its program has ended, and starts again.
+    /// Restarts the bank's program, which forgets its planned and pending responses.
     mutating func restart() { (planned, pending) = ([], [:]) }
 
     /// Whether it has responded to every request.

@@ -44,7 +44,7 @@ final class SimulatedClient {
             switch role {
             case .office: Authority(roles: [.operator("office")])
             case .hostile: Authority(roles: [.participant(HostileParticipant.id)])
-            // It reads all positions, and declares defaults.
+            // The settlement agent reads all positions, and declares defaults.
             case .agent:
                 Authority(roles: [.participant(parameters.agent), .regulator("central bank"), .operator("agent")])
             // Every client may instruct for every participant, so two clients can use the same id at the same time.
@@ -139,7 +139,7 @@ final class SimulatedClient {
             if let sleptAt = world.sleptAt, world.now - sleptAt < 5_000_000, refusal.message.hasPrefix("no hello") {
                 return
             }
-            // The client has refused the node, which has missed a recovery.
+            // The client has refused the node, which has missed a disaster recovery.
             if refusal.code == .unavailable, world.map.epoch > .zero { return }
             world.fail("ClientIsWelcome", "no node refuses a correct client", refusal.message)
         }

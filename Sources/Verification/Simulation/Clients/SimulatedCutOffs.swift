@@ -11,7 +11,7 @@ struct SimulatedCutOffs {
     /// The token of the request that waits for its reply.
     private(set) var token: UInt64?
     private var last: WindowOperation?
-    /// False while windows go on as usual.
+    /// Whether the regular cut-offs have ended: see `end`.
     private var isEnding = false
     /// After the last payments, everything up to this window has to be settled.
     private(set) var lastWindow: WindowID?
@@ -27,7 +27,7 @@ struct SimulatedCutOffs {
         forget()
     }
 
-    /// Only the present window is still cut off.
+    /// Ends the regular cut-offs. Only the present window is still cut off.
     mutating func end() {
         isEnding = true
         forget()

@@ -19,7 +19,7 @@ struct SimulatedMapEditor {
     /// `nil` when the cluster is founded.
     var founding: Founding?
     var edits: [Edit] = []
-    /// Of the request that waits for its reply.
+    /// The token of the request that waits for its reply.
     var token: UInt64?
     var random: SeededRandom
 

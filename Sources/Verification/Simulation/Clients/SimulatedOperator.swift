@@ -66,8 +66,8 @@ struct SimulatedOperator {
                 reservedCap: 15_000, status: status))
     }
 
-    /// Stops the hostile participant or one of its banks, or lets them go on. Or imports an old row of a bank that is
-    /// in default.
+    /// Stops the hostile participant or one of its banks, or lets them pay again. Or imports an old row of a bank that
+    /// is in default.
     private mutating func intervene() -> DirectoryChange {
         let bank = random.pick(HostileParticipant.victims)
         switch random.below(3) {

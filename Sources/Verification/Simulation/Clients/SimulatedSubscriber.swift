@@ -48,12 +48,12 @@ struct SimulatedListener {
 
     var cursor: FeedCursor { books.cursor }
 
-    /// For the checker.
+    /// The notifications that the subscriber asks for, as the checker needs to know them.
     var interest: FeedInterest {
         FeedInterest(filter: filter, participants: participant == .none ? authority.participants : [participant])
     }
 
-    /// Its program has ended, and starts again with books that it had saved.
+    /// Restarts the subscriber's program with books that it had saved earlier.
     fileprivate mutating func goBack() {
         written.append(books)
         books = beforePending ?? random.pick(written)

@@ -315,7 +315,7 @@ struct SimulatedWorkload {
             if case .decided = result { note(instruction, decision.outcome) }
             guard decision.outcome == .reserved else { return settled(instruction.id) }
             if reserved.insert(instruction.id).inserted { addReminder(of: instruction, now) }
-        // A recovery may lose a reserved payment, and another id may get its fingerprint.
+        // A disaster recovery may lose a reserved payment, and another id may get its fingerprint.
         case .expired, .refused(.chooseAnotherSequence): settled(instruction.id)
         case .unknown: unresolved.append(instruction)
         // After a temporary refusal the client either tries again, or relies on the refusal and pays in another way

@@ -50,7 +50,7 @@ final class SimulatedDisk: DiskView {
         harmedCheckpoints = []
     }
 
-    /// Erases all but the checkpoints and runs, and makes that durable.
+    /// Erases all but the checkpoints and sorted runs, and makes that durable.
     func eraseLog() {
         for name in names where name.isSegment || name == .identity { files[name] = nil }
         unsyncedNames = []
@@ -151,7 +151,7 @@ final class SimulatedDisk: DiskView {
             position += slab.count
         }
         file.wrote(offset..<position)
-        // A device replaces an unreadable sector when it is written. Only runs are ever written twice.
+        // A device replaces an unreadable sector when it is written. Only sorted runs are ever written twice.
         if case .run = name {
             unreadable.removeAll { $0.file == name && (offset..<position).contains($0.page * SimulatedFile.pageSize) }
         }
@@ -190,7 +190,7 @@ final class SimulatedDisk: DiskView {
         return isAnyLost
     }
 
-    /// Damages durable data that recovery can tell from a torn tail. Returns `nil` if there is none.
+    /// Damages durable data that log replay can tell from a torn tail. Returns `nil` if there is none.
     func damage(_ kind: DiskDamage, _ random: inout SeededRandom) -> String? {
         let candidates = names.filter { name in
             switch name {
@@ -230,7 +230,8 @@ final class SimulatedDisk: DiskView {
         return "\(name) cut at \(count)"
     }
 
-    /// Damages, shortens or removes one of the runs. Most keys are in the large ones, so they are hit more often.
+    /// Damages, shortens or removes one of the sorted runs. Most keys are in the large ones, so they are hit more
+    /// often.
     func damageRun(_ kind: DiskDamage, _ random: inout SeededRandom) -> String? {
         let runs = names.filter { if case .run = $0 { !files[$0]!.settled.isEmpty } else { false } }
         guard !runs.isEmpty else { return nil }
@@ -249,7 +250,8 @@ final class SimulatedDisk: DiskView {
 
     private func damage(_ name: FileName, _ kind: DiskDamage, _ random: inout SeededRandom) -> String? {
         let file = files[name]!
-        // The newest writes of the newest segment may be its torn tail. Recovery cannot tell damage there from a crash.
+        // The newest writes of the newest segment may be its torn tail. Log replay cannot tell damage there from a
+        // crash.
         let eligible = file.settled.dropLast(name == newestSegment ? Self.tailWrites : 0)
         // The first write of a segment is its header. The last write of an older segment is its table.
         let edge: Range<Int>? =
@@ -312,7 +314,7 @@ final class SimulatedDisk: DiskView {
         return random.pick(few.isEmpty ? candidates : few)
     }
 
-    /// Damage never hits this many writes at the end of the newest segment, because recovery may take them for a torn
+    /// Damage never hits this many writes at the end of the newest segment, because log replay may take them for a torn
     /// tail. At most two write batches are in flight. So if two writes follow a batch, that batch was durable.
     private static let tailWrites = 2
 

@@ -8,7 +8,7 @@ struct BlocksHold: Invariant {
         + "sets it to the one that lifts it, and stops no other"
     private(set) var tally = Tally()
 
-    /// - Parameter changes: those that the shard knew when it decided the record; `nil` = that is not certain.
+    /// - Parameter changes: the blocks that the shard knew when it decided the record; `nil` = that is not certain.
     mutating func decided(_ record: Instruction, _ outcome: Outcome, changes: [AccountBlock]?) -> String? {
         guard record.act == .payment, record.kind?.isPayment == true,
             [.accepted, .reserved, .blockedByAuthority, .accountMissing].contains(outcome)

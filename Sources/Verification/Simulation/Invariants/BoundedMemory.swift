@@ -32,7 +32,7 @@ struct BoundedMemory: Invariant {
             ("output bytes of a connection", found.outputBytes, Limits.connectionWindowBytes * 8),
             ("record inquiries", found.recordInquiries, Limits.connectionWindowRequests),
             ("reads of originals", found.originalReads, Limits.originalReads),
-            // The last key may need a page of every run.
+            // The last key may need a page of every sorted run.
             ("reads of pages", found.pageReads, Limits.pageReads + 1_000),
             ("ids that queries look up", found.reads, Limits.maximumReads + Limits.maximumRecords),
         ]

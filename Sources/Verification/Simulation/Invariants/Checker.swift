@@ -30,7 +30,7 @@ package final class Checker {
     var commits: [(shard: ShardID, index: LogIndex)] = []
     /// For each shard, the epoch of its last committed data entry.
     var begun: [Epoch]
-    /// For the number of each recovery that was given a backup, where its shards end.
+    /// Where each shard's log ends in the backup, by the number of the disaster recovery that was given the backup.
     var offered: [UInt64: [LogEnd]] = [:]
     /// The epoch of the node that has sent the reply that is reported now.
     var replyEpoch = Epoch.last
@@ -43,8 +43,8 @@ package final class Checker {
     var references: [ReferenceLog]
     /// The reports of closed windows.
     var reports: ReportTable
-    /// After a recovery, the windows up to this one are right only together. Also without a loss, a credit that was
-    /// not confirmed yet is taken back and booked again, perhaps in another window.
+    /// After a disaster recovery, the windows up to this one are right only together. Also without a loss, a credit
+    /// that was not confirmed yet is taken back and booked again, perhaps in another window.
     var joinedThrough = WindowID.zero
     /// One element for each node.
     var tracks: [NodeTrack?]
@@ -201,7 +201,7 @@ package final class Checker {
         track(replica.node)?.hasSnapshots = true
     }
 
-    /// The same for a single node. What its disk has held and promised still counts.
+    /// Like `copiedBack`, but for a single node. What its disk has held and promised still counts.
     func copiedBackAlone(_ replica: ReplicaID, _ disk: any DiskView) {
         track(replica.node)?.noteHeld()
         guard let before = track(replica.node) else { return }
@@ -209,7 +209,7 @@ package final class Checker {
         track(replica.node)?.inherit(from: before)
     }
 
-    /// All machines have slept, while their clocks went on.
+    /// All machines have slept, while their clocks kept running.
     func slept(microseconds: UInt64) {
         timeoutsRun.slept += Double(microseconds) / 1e6
         for case let track? in tracks { track.heardAt = [:] }

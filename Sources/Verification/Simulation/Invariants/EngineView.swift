@@ -8,7 +8,7 @@ import SuanpanWire
 /// What the checker reads from a node's process. Usually that is an engine; tests have their own.
 package protocol EngineView: AnyObject {
     var map: ClusterMap { get }
-    /// That of `map`, without a copy of it.
+    /// The number of `map`. Reading it does not copy the map.
     var mapNumber: UInt64 { get }
     var inspectedGroups: Int { get }
     func inspectionStamp(_ place: Int) -> UInt64

@@ -19,7 +19,8 @@ struct KeptEntries: Invariant {
         }
         tally.checks += 1
         let place = "shard \(shard): \(learner.replica) is promoted in place of \(leaver.replica)"
-        // Without its runs, a replica cannot find the kept entries. After a restart it may lack some during its replay.
+        // Without its sorted runs, a replica cannot find the kept entries. After a restart it may lack some during log
+        // replay.
         if let engine = learner.engine, engine.missingRunRecords(of: shard) > 0,
             engine.applied(in: shard) ?? .zero >= iteration.before?.raft.membershipIndex ?? .zero,
             leaver.engine?.missingRunRecords(of: shard) == 0
@@ -37,7 +38,7 @@ struct KeptEntries: Invariant {
         return nil
     }
 
-    /// A voter goes whose disk was not replaced.
+    /// A voter is removed although its disk was not replaced.
     mutating func removed(_ voter: ReplicaID, wanted: Int, _ iteration: GroupIteration) -> String? {
         tally.checks += 1
         if iteration.membership.voters.count >= wanted { return nil }

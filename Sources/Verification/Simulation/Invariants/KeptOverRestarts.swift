@@ -1,6 +1,6 @@
 import SuanpanClearingModel
 
-/// Recovery must not lose anything. Repairs, truncations and cuts are judged by the log that results from them.
+/// Log replay must not lose anything. Repairs, truncations and cuts are judged by the log that results from them.
 struct KeptOverRestarts: Invariant {
     static let rule =
         "after a restart a replica has every committed entry that is durable on its disk, or knows that it may "

@@ -19,7 +19,7 @@ struct LedgerModel: Invariant {
             + "model's \(model): an outcome or a batch differs"
     }
 
-    /// A replica is the first that has written a run.
+    /// A replica is the first that has written a sorted run.
     mutating func wrote(_ run: FileName, _ bytes: UnsafeRawBufferPointer, by replica: ReplicaID, _ replay: LiveReplay)
         -> String?
     {

@@ -6,7 +6,7 @@ struct MapConverges: Invariant {
         "maps with one number are equal, and no node goes back to an older one; without faults the moves end, and "
         + "the members are those of the map (docs/internals/decisions/0035-cluster-map.md)"
     private(set) var tally = Tally()
-    /// By number and recovery: two operators may begin the same epoch.
+    /// The maps by number and by disaster recovery, because two operators may begin the same epoch.
     private var maps: [[UInt64]: ClusterMap] = [:]
 
     /// A node uses another map than before, or its process has started.

@@ -121,7 +121,7 @@ final class NodeTrack {
     }
 
     /// Whether a replica has been recovering since it started on its empty disk. A process that ends before its disk
-    /// has recorded the end of the recovery starts recovering again.
+    /// has recorded that the replica may vote starts recovering again.
     func isNew(_ iteration: GroupIteration) -> Bool {
         let (shard, raft) = (iteration.shard.position, iteration.raft)
         if iteration.before == nil, raft.term == .zero, raft.lastIndex == .zero { hasBegun[shard] = false }

@@ -11,7 +11,7 @@ struct OneHistory: Invariant {
         "a recovery loses only what every usable survivor and the backup lack, no disk that it has given up enters its "
         + "epoch, and each subscriber is told what is lost (docs/internals/decisions/0037-loss-epochs.md)"
     private(set) var tally = Tally()
-    /// For each shard, the last epoch in which it went on from one replica; 0 = it never did.
+    /// For each shard, the last epoch in which it continued from one replica; 0 = it never did.
     private(set) var lostIn: [Epoch]
     /// For each shard, the index and term of every entry that was committed and is lost.
     private var lost: [[LogIndex: [Term]]]
@@ -25,7 +25,7 @@ struct OneHistory: Invariant {
         lost[shard.position][index]?.contains(term) ?? false
     }
 
-    /// A shard goes on with a log that has its committed entries up to `shared`.
+    /// A shard continues with a log that has its committed entries up to `shared`.
     ///
     /// - Parameter witnesses: who had committed entries, and up to where.
     mutating func wentBack(

@@ -13,7 +13,7 @@ struct PrefundedOnly: Invariant {
         return row.due == 0 ? nil : "participant \(row.participant) lacks \(row.due) for window \(window)"
     }
 
-    /// The same participant may still pay this amount, according to a replica.
+    /// Checks that the funds that a replica reports as available to the participant are not negative.
     mutating func available(_ replica: ReplicaID, _ participant: ParticipantID, _ available: Int128) -> String? {
         tally.checks += 1
         return available >= 0 ? nil : "\(replica): participant \(participant) has \(available) available"

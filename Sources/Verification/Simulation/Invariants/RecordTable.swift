@@ -7,7 +7,7 @@ struct KnownEntry {
     var previousTerm: Term?
     var kind: UInt8
     var checksum: UInt32
-    /// In the arena.
+    /// The entry's bytes, which the arena owns.
     var payload: UnsafeRawBufferPointer
 }
 

@@ -19,7 +19,7 @@ extension Checker {
         guard let engine = track.engine, !track.wasDamaged else { return }
         for shard in shards where !shard.isDirectory {
             let absent = engine.soundRuns(of: shard).first { track.files.disk.contents(.run($0)) == nil }
-            // A snapshot skips entries. A replay may begin in days whose runs have expired.
+            // A snapshot skips entries. Log replay may begin in days whose sorted runs have expired.
             let isExcused =
                 track.hasSnapshots || engine.applied(in: shard) ?? .zero < references[shard.position].committed
             let lacking = isExcused ? 0 : engine.missingRunRecords(of: shard)
@@ -27,7 +27,7 @@ extension Checker {
         }
     }
 
-    /// Whether a node lacks no run, and none has damage that the node has not found yet.
+    /// Whether a node lacks no sorted run, and none has damage that the node has not found yet.
     func areRunsWhole(_ track: NodeTrack) -> Bool {
         guard let engine = track.engine else { return false }
         return shards.allSatisfy { shard in

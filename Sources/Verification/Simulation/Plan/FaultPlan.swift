@@ -15,7 +15,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case addNode, decommission, rebalance, cancel, death, unmount, comeBack
     case lostDisks, newEpoch, copiedBack, lostCities, returningDisk, interruptedRecovery, secondOperator, restore
 
-    /// Only worlds with losses have these. The last ones are not planned: they happen during a recovery.
+    /// Only worlds with losses have these faults. The last ones are not planned: they happen during a disaster
+    /// recovery.
     static let losses: [FaultKind] = [
         .lostDisks, .newEpoch, .copiedBack, .lostCities, .returningDisk, .interruptedRecovery, .secondOperator,
         .restore,
@@ -48,7 +49,7 @@ package struct PlannedFault: Sendable, CustomStringConvertible {
     package var lasts: UInt64
     /// The position of the first node that it affects.
     package var node: Int
-    /// For all other random choices of this fault.
+    /// The seed for all other random choices of this fault.
     package var seed: UInt64
     /// What the fault of a scenario targets. Then `node` and `seed` mean nothing.
     package var aim: FaultAim?

@@ -95,9 +95,9 @@ package struct WorldParameters: Sendable {
 
     // Faults
     var faultGroups = [FaultGroup(name: "common", count: 12, kinds: FaultKind.common)]
-    /// What may happen during a recovery.
+    /// What may happen during a disaster recovery.
     var recoveryFaults: [FaultKind] = []
-    /// Whether `suanpan backup` runs. Most recoveries then use it.
+    /// Whether `suanpan backup` runs. Most disaster recoveries then use it.
     package var hasBackup = false
     /// The number of further faults `days`, one in each of the first seconds.
     var earlyDays = 0

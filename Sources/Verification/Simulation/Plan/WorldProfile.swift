@@ -9,7 +9,7 @@ package enum WorldProfile: String, CaseIterable, Sendable {
     case damage
     /// Days that pass, compacted logs and wrong clocks.
     case days
-    /// Lost majorities, recoveries and backups.
+    /// Lost majorities, disaster recoveries and backups.
     case losses
     /// Many payments of all products. Only here a shard may have a single replica.
     case ledger
@@ -101,14 +101,14 @@ extension WorldParameters {
         entryRecords = draws.pick("entryRecords", [Limits.maximumRecords, Limits.maximumRecords, 16, 5])
         retainedClosedDays = draws.number("retainedClosedDays", 0...2)
         fingerprintMask = chance("hasShortFingerprints", 12) ? (1 << 12) - 1 : .max
-        // Each run costs every replica two files. So a busy shard gets larger ones.
+        // Each sorted run costs every replica two files. So a busy shard gets larger ones.
         runRecords = draws.pick("runRecords", [4, 8, 16, 32, 64].filter { $0 * 2 >= min(rate / shards, 128) })
         runOptions.fanIn = draws.pick("fanIn", [2, 3, 4, 8])
         runOptions.levels = [2: 7, 3: 5, 4: 4][runOptions.fanIn] ?? 3
         runOptions.filterBits = draws.pick("filterBits", [1, 4, 20])
         // One request can fill many of these memtables.
         runOptions.memtableWeight = 1
-        // An id above its ceiling is not compared with the runs, so its collisions there would go unnoticed.
+        // An id above its ceiling is not compared with the sorted runs, so its collisions there would go unnoticed.
         ceilings = fingerprintMask == .max ? draws.pick("ceilings", [1, 4, 64]) : 0
         horizonDelay = .milliseconds(draws.pick("horizonDelay", [0, 0, 100, 1_000]))
     }
@@ -162,7 +162,7 @@ extension WorldParameters {
         spares = min(draws.number("spares", 1...3), 9 - nodes)
         let further = FaultKind.growth.filter { $0 != .addNode && $0 != .decommission }
         addFaults("growth", 2...9, of: [.addNode, .decommission] + draws.subset("growth", of: further, percent: 60))
-        // Then every longer fault moves replicas.
+        // If nodes are declared dead this soon, every longer fault moves replicas.
         if chance("declaresDeadSoon", 50) { deadAfterSeconds = UInt32(draws.number("deadAfterSeconds", 1...4)) }
         // In one city every node can take every replica.
         if chance("hasOneCity", 50) { sites = (1...machines).map { (city: "city-0", dataCentre: "dc-\($0 % 6)") } }
@@ -173,7 +173,7 @@ extension WorldParameters {
         let kinds: [FaultKind] = [.lostDisks, .lostDisks, .lostDisks, .newEpoch, .copiedBack]
         addFaults("loss", 1...4, of: kinds + (hasBackup ? [.lostCities, .lostCities] : []))
         recoveryFaults = draws.subset("recovery", of: [.interruptedRecovery, .secondOperator], percent: 50)
-        // A loss and its recovery take several seconds.
+        // A loss and its disaster recovery take several seconds.
         seconds = max(seconds, 15)
     }
 
@@ -191,7 +191,7 @@ extension WorldParameters {
         addFaults("pipeline", 3...6, of: [.diskStall])
     }
 
-    /// Only after its leader has compacted the log does a new replica need a snapshot, old entries and runs.
+    /// Only after its leader has compacted the log does a new replica need a snapshot, old entries and sorted runs.
     private mutating func compactEarly() {
         earlyDays = 5
         for group in faultGroups.indices where faultGroups[group].name == "growth" { faultGroups[group].isLate = true }

@@ -9,7 +9,7 @@ package enum WorldScript: String, CaseIterable, Sendable {
     case staleLeaderReturns
     /// A new leader finds a move to make before it has committed anything.
     case leaderInheritsMove
-    /// A replica moves to a slow disk after the log was compacted. Its snapshot arrives long before its runs.
+    /// A replica moves to a slow disk after the log was compacted. Its snapshot arrives long before its sorted runs.
     case moveAfterCompaction
     /// An entry in the newest segment is damaged. The replica restarts before and after the repair.
     case repairedReplicaRestarts
@@ -17,9 +17,9 @@ package enum WorldScript: String, CaseIterable, Sendable {
     case onlyCheckpointsRemain
     /// The leader dies, and the only other replica with its last entries starts on an old image of its disk.
     case oldImageMeetsLaggard
-    /// The runs of a leader vanish while it uses them.
+    /// The sorted runs of a leader vanish while it uses them.
     case leaderLosesRuns
-    /// A replica without runs wins an election.
+    /// A replica without sorted runs wins an election.
     case replicaWithoutRunsLeads
     /// Credits of a window reach a shard before the news that the window is open.
     case creditsOvertakeCutOff

@@ -8,7 +8,7 @@ final class Machine {
     /// The kind of effect at which a planned crash happens.
     enum CrashPoint: CaseIterable {
         case diskOperation, write, sync, checkpoint, snapshot, output, iteration
-        /// Any operation of the thread that writes and merges runs.
+        /// Any operation of the thread that writes and merges sorted runs.
         case run
     }
 

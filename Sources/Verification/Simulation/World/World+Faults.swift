@@ -108,7 +108,7 @@ extension World {
             machine.diskSlowness = random.pick([5, 20, 100])
             heal(fault) { machine.diskSlowness = 1 }
         case .slowReads:
-            // Look-ups then last while the horizon rises, runs merge and leaders change.
+            // Look-ups then last while the horizon rises, sorted runs merge and leaders change.
             for one in machines { one.readDelay = random.pick([5_000, 30_000, 200_000]) }
             heal(fault) { for one in self.machines { one.readDelay = 0 } }
         case .failWrite: machine.disk.failsNextWrite = true
@@ -185,7 +185,7 @@ extension World {
         case .newEpoch: callOperators(isForced: true)
         case .copiedBack: copyBack(fault)
         case .lostCities: heal(fault) { [unowned self] in loseCities() }
-        // They happen during a recovery.
+        // These faults are injected during a disaster recovery, not from the plan.
         case .returningDisk, .interruptedRecovery, .secondOperator, .restore: break
         }
     }
@@ -320,7 +320,7 @@ extension World {
     private func damage(_ fault: PlannedFault, _ random: inout SeededRandom) {
         guard let machine = victim(&random) else { return }
         if fault.kind == .runDamage, random.oneIn(4) {
-            // All nodes restart, so that this one may win an election before it has fetched its runs.
+            // All nodes restart, so that this one may win an election before it has fetched its sorted runs.
             for one in machines { crash(one, power: false, downFor: 1_000) }
             return eraseRuns(of: machine)
         }

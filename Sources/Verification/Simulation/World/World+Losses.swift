@@ -19,7 +19,8 @@ struct Disaster {
     var lastEnd = "has not ended yet"
     /// The epoch that the central bank knows.
     var recorded = Epoch.zero
-    /// The epoch of the old images on which the nodes run, until the recovery. The operators keep these nodes apart.
+    /// The epoch of the old images on which the nodes run, until the disaster recovery. The operators keep these nodes
+    /// apart.
     var imageEpoch: Epoch?
     var random: SeededRandom
 }
@@ -61,7 +62,7 @@ extension World {
         }
     }
 
-    /// The nodes start on empty disks, now or long after the recovery. Sometimes one of the disks comes back.
+    /// The nodes start on empty disks, now or long after the disaster recovery. Sometimes one of the disks comes back.
     func lose(_ lost: [Machine], _ fault: PlannedFault) {
         strikes(.lostDisks)
         let returning = fault.aim == nil && disaster.random.oneIn(2) && !disaster.isOpen ? lost.first : nil

@@ -331,7 +331,7 @@ extension World {
         if machine.newcomer != nil, failure.isConfiguration, machine.isDamaged, machine.unmounted == nil {
             return wipe(machine, downFor: 200_000)
         }
-        // A recovery has given the disk up. The operator does what the message says.
+        // A disaster recovery has given the disk up. The operator does what the message says.
         if failure.text.contains("recovered without this disk"), machine.unmounted == nil {
             return wipe(machine, downFor: 200_000)
         }

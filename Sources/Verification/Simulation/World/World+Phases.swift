@@ -199,7 +199,8 @@ extension World {
             wereRunsBehind = wereRunsBehind || self.areRunsBehind
             return self.newWork.isDone
         }
-        // With tiny runs, the backlog of a burst may keep a disk busy for longer. Meanwhile new payments are shed.
+        // With tiny sorted runs, the backlog of a burst may keep a disk busy for longer. Meanwhile new payments are
+        // shed.
         if wereRunsBehind { _ = run(until: healingStart + Self.healingTime / 2) { self.newWork.missing.isEmpty } }
         for client in clients { client.workload.isPaying = false }
         simulatedOperator.isRestoring = false

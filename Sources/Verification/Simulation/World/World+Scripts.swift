@@ -106,7 +106,7 @@ extension World {
         let leaver = machines[(planner.position + 2) % 3]
         orderTransfer(shard, to: first.node)
         try wait("the shard and the directory have different leaders") { raft(on: first)?.role == .leader }
-        // So this leader cannot begin the move.
+        // Cuts the leader off from the spare node, so that it cannot begin the move.
         separate(first, from: [spare])
         add([spare], after: 1_000, rebalance: false)
         mapEditor.append(.decommission([leaver.node]), as: .decommission)
@@ -171,12 +171,12 @@ extension World {
 
     private func restartAroundRepair() throws(MissedEvent) {
         let victim = machines[0]
-        // So a new term and a vote follow the entry.
+        // Restarts all nodes, so that a new term and a vote follow the entry that is damaged below.
         for one in machines { crash(one, power: false, downFor: 1_000) }
         try wait("the directory has a new leader") { leader(of: .directory) != nil }
         try waitForDecisions(100)
         crash(victim, power: false, downFor: 1_000)
-        // The directory is idle, so the repair will be its last record.
+        // The directory is idle, so the repair will be its last log record.
         victim.disk.flipBit(inFirst: Array("Shop ".utf8), of: .segment(1))
         noteDamage(of: victim, .damage, "a bit flipped in the name of a merchant")
         try wait("the entry is repaired") { victim.engine?.metrics.repairedEntries ?? 0 > 0 && isWhole(victim) }
@@ -205,7 +205,7 @@ extension World {
     }
 
     private func eraseLogOfLeader() throws(MissedEvent) {
-        // Their entries fill several checkpoints.
+        // The entries of this many decisions fill several checkpoints.
         try waitForDecisions(300)
         empty(try waitForLeader(), downFor: 1_000, isLogOnly: true)
     }
@@ -223,7 +223,7 @@ extension World {
         for one in machines { crash(one, power: false, downFor: nil) }
         eraseRuns(of: victim)
         reconnect()
-        // Of these two, only the one with the longer log can win. It gets its runs slowly.
+        // Of the two nodes that start, only the victim can win: its log is longer. It gets its sorted runs slowly.
         start(machines.first { $0 !== victim }!)
         start(victim)
         try wait("the replica runs") { raft(on: victim) != nil }

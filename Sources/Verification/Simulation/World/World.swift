@@ -16,7 +16,7 @@ import SuanpanEngine
 /// the seed. So the same seed always gives the same run, byte for byte.
 package final class World {
     package let parameters: WorldParameters
-    /// As the cluster is founded. `map` has the nodes and placements of the moment.
+    /// The topology with which the cluster is founded. `map` has the nodes and placements of the moment.
     package let topology: ClusterTopology
     package let plan: [PlannedFault]
     /// Numbers of planned faults that this run leaves out (`--shrink`).
@@ -135,7 +135,7 @@ package final class World {
             }
         }
         var random = draws.stream("victims")
-        // They are a minority of every shard's replicas, unless the world may exceed the fault budget.
+        // The victims are a minority of every shard's replicas, unless the world may exceed the fault budget.
         victims =
             parameters.isBeyondBudget
             ? Self.draw(all.count, of: Array(all.indices), &random)
