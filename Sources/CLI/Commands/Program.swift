@@ -38,7 +38,7 @@ package enum Program {
     private static func run(_ command: any AsyncParsableCommand) -> Never {
         // Writing to a closed connection raises SIGPIPE. When the signal is ignored, only that connection fails.
         signal(SIGPIPE, SIG_IGN)
-        // From here on, only the task uses it.
+        // Sharing the command is safe: from here on, only the task uses it.
         nonisolated(unsafe) var command = command
         Task {
             do {

@@ -43,7 +43,7 @@ package struct BankBehaviour: Hashable, Sendable {
         return behaviour
     }()
 
-    /// From a response to the second response to the same request.
+    /// The time from a response to the second response to the same request.
     private static let pause: UInt64 = 10
 
     package init() {}
@@ -128,6 +128,6 @@ package struct BankResponses: Hashable, Sendable {
 package struct BankResponse: Hashable, Sendable {
     /// Why the bank declines; `nil` = it approves.
     package var reason: Outcome?
-    /// From the request to the response.
+    /// The time from the request to the response.
     package var delayMilliseconds: UInt64 = 0
 }

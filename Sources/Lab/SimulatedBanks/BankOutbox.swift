@@ -48,7 +48,7 @@ struct BankOutbox {
     func lane(of batch: Int) -> Int { batches[batch].lane }
     func isApproval(_ batch: Int, _ position: Int) -> Bool { batches[batch].responses[position].act == .accept }
 
-    /// So many responses of a batch have results, or will have none.
+    /// Marks `number` responses of a batch as finished: they have a result, or will never get one.
     @inline(__always)
     mutating func end(_ number: Int, of batch: Int) {
         batches[batch].left -= number

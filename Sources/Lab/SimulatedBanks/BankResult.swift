@@ -12,7 +12,7 @@ package struct BankResult: Hashable, Sendable {
     package var booked: UInt64 = 0
     /// Payments that were not accepted although the bank had approved.
     package var reversed: UInt64 = 0
-    /// Responses that the cluster has refused for good. Nobody knows how their payments have ended.
+    /// Responses that the cluster has refused permanently. Nobody knows how their payments have ended.
     package var refused: UInt64 = 0
     /// Accepted payments of which the banks were notified.
     package var notified: UInt64 = 0

@@ -9,7 +9,7 @@ import SuanpanWorkload
 /// cluster for it. Otherwise an agreement could stay although its signing has failed.
 struct OpenSignings {
     private let book: AgreementBook
-    /// Each of them with the position of a certificate that may query it.
+    /// The open signings, each with the position of a certificate that may query it.
     private var open: [(agreement: Agreement, identity: Int)] = []
 
     init(in book: AgreementBook, of identities: [ClientIdentity]) throws(Failure) {
@@ -21,7 +21,7 @@ struct OpenSignings {
         }
     }
 
-    /// Queries all of them. Call this once a second, because some still wait for their end.
+    /// Queries all open signings. Call this once a second, because some have no final outcome yet.
     func query(_ driver: ClientDriver, now: MonotonicTime) {
         for (agreement, identity) in open {
             let query = Query(agreement.signing, in: driver.core.topology.slots)

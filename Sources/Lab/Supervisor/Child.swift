@@ -8,7 +8,7 @@ import SuanpanWorkspace
 package struct Child: Codable, Hashable, Sendable {
     /// No two processes of a cluster have the same name.
     package let name: String
-    /// The words behind `suanpan`, without those that find the workspace.
+    /// The arguments after `suanpan`, without the options that locate the workspace.
     let arguments: [String]
     /// Whether the child calls `Supervisor.report` when it is ready.
     let reportsReady: Bool
@@ -33,7 +33,7 @@ package struct Child: Codable, Hashable, Sendable {
         Child(name: name, arguments: ["simulate", "bank"] + options, reportsReady: true)
     }
 
-    /// It is ready when it listens. Its ports are in `ClusterState.gateways`.
+    /// A gateway process. It is ready when it listens. Its ports are in `ClusterState.gateways`.
     package static func gateway(_ number: Int) -> Child {
         var child = Child(
             name: "gateway-\(number)", arguments: ["gateway", "--number", "\(number)"], reportsReady: true)
@@ -47,7 +47,7 @@ package struct Child: Codable, Hashable, Sendable {
 
     static let consoleName = "console"
 
-    /// For a sentence.
+    /// The child's name for use in a sentence.
     var title: String { node.map { "node \($0)" } ?? gateway.map { "gateway \($0)" } ?? "the process '\(name)'" }
 
     func arguments(in workspace: Workspace) -> [String] {
@@ -60,11 +60,11 @@ package struct Child: Codable, Hashable, Sendable {
 
 /// What a child says about itself when it is ready, and whenever that changes.
 package struct ChildReport: Codable, Hashable, Sendable {
-    /// Where it serves its page or its API.
+    /// Where the child serves its page or its API.
     package var address: String?
-    /// How many participants it simulates.
+    /// How many participants the child simulates.
     package var participants: Int?
-    /// The banks that it leaves out, because a fault stops them.
+    /// The banks that the child leaves out, because a fault stops them.
     package var stoppedBanks: Set<ParticipantID>
 
     package init(address: String? = nil, participants: Int? = nil, stoppedBanks: Set<ParticipantID> = []) {
@@ -97,7 +97,7 @@ package struct ChildStatus: Codable, Hashable, Sendable {
     let logOffset: Int
     package internal(set) var isPaused = false
     package internal(set) var report: ChildReport?
-    /// `nil` while it runs.
+    /// How the process ended; `nil` while it runs.
     package internal(set) var ending: Ending?
     /// Whether the supervisor has told it to end.
     var wasStopped = false
@@ -105,7 +105,7 @@ package struct ChildStatus: Codable, Hashable, Sendable {
     package var name: String { child.name }
     package var node: NodeID? { child.node }
     package var isRunning: Bool { ending == nil }
-    /// Whether it has ended by itself. Only a node must never do that, not even successfully.
+    /// Whether the process has ended unasked and with an error. For a node, even a successful exit is a failure.
     var hasFailed: Bool { !isRunning && !wasStopped && (node != nil || ending != .exited(0)) }
 
     /// The error for a process that has ended. If a node's disk or certificate is not the reason, the end of its log
@@ -133,7 +133,7 @@ package struct ChildStatus: Codable, Hashable, Sendable {
 /// What a supervisor knows at one moment. It greets every caller with this.
 package struct Supervision: Codable, Sendable {
     package let pid: Int32
-    /// Those that have ended too.
+    /// The status of each child, including children that have ended.
     package internal(set) var children: [ChildStatus] = []
     /// The oldest first.
     package internal(set) var faults: [ActiveFault] = []
@@ -169,7 +169,7 @@ package struct Supervision: Codable, Sendable {
 }
 
 extension Child {
-    /// It is ready when it has signed on.
+    /// The card link's process. It is ready when it has signed on.
     package static let cardLink = Child(name: "card-link", arguments: ["gateway", "card-link"], reportsReady: true)
     package static let issuer = Child(name: "issuer", arguments: ["simulate", "issuer"], reportsReady: true)
 

@@ -6,11 +6,11 @@ import Subprocess
 import Synchronization
 import SystemPackage
 
-/// Lets a command go on in the background after its start has succeeded.
+/// Lets a command continue in the background after its start has succeeded.
 ///
 /// ```
 /// command ──starts the same command line──▶ daemon: prints on the same terminal, until it is ready
-///         ◀────────── exit code ─────────── daemon: goes on alone, and prints to its log
+///         ◀────────── exit code ─────────── daemon: continues alone, and prints to its log
 /// ```
 /// The daemon's standard input is a socket to the command. If that ends first, the daemon takes it for Ctrl-C. So a
 /// command that is interrupted or killed leaves no cluster behind that is half started.

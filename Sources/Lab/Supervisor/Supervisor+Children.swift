@@ -100,7 +100,7 @@ extension Supervisor {
 
     /// Starts a child again that has died, unless somebody has stopped or started it meanwhile.
     private func revive(_ dead: ChildStatus) async throws {
-        // What has kept it from getting ready may last for a while.
+        // Waits longer if the child never became ready, because the cause may last for a while.
         try await Task.sleep(for: dead.report == nil ? .seconds(2) : .milliseconds(100))
         try await change { supervisor in
             guard let last = supervisor.now[dead.name], last.pid == dead.pid, !last.wasStopped,
@@ -194,7 +194,7 @@ extension Supervisor {
     }
 }
 
-/// The side of a child.
+/// The functions that a child process calls.
 extension Supervisor {
     /// The environment variable with the supervisor's process id.
     fileprivate static let variable = "SUANPAN_SUPERVISOR"

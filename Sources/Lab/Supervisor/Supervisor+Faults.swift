@@ -34,13 +34,13 @@ extension Supervisor {
         newestFault += 1
         let number = newestFault
         (new.number, new.keeper) = (number, keeper)
-        // Nodes elsewhere have had other supervisors. Their revisions must go on growing.
+        // Remote nodes may have had faults from earlier supervisors, and a node's revision must keep growing.
         for node in status.nodes where nodeFaults[node.id] == nil {
             nodeFaults[node.id, default: NodeFaults()].revision = node.faults?.revision ?? 0
         }
         do {
             let changed = try setNodeFaults(now.faults + [new])
-            // Not earlier: writing takes a moment on a busy disk.
+            // Takes the start time only now, because writing the nodes' fault files can be slow on a busy disk.
             new.since = Clocks.wall()
             new.until = duration.map { WallTime(new.since.rawValue + UInt64($0 / .microseconds(1))) }
             now.faults.append(new)
@@ -80,7 +80,7 @@ extension Supervisor {
         }
     }
 
-    /// For work that no caller waits for.
+    /// Runs work that no caller waits for, and reports its error as progress.
     private func report(_ work: () async throws -> Void) async {
         do { try await work() } catch { if !Task.isCancelled || !(error is CancellationError) { progress("\(error)") } }
     }

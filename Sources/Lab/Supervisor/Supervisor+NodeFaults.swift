@@ -144,7 +144,7 @@ extension Workspace {
 }
 
 extension Failure {
-    /// For nodes on other machines.
+    /// The error for nodes on other machines that do not allow fault injection.
     package static func faultsDisabled(on nodes: [NodeID]) -> Failure {
         Failure(
             .faultsDisabled,

@@ -47,7 +47,7 @@ extension Supervisor {
             defer { if runs { now.restarting = nil } }
             left.removeFirst()
             do {
-                // A task of its own is not cancelled.
+                // An unstructured task does not inherit cancellation, so the node's restart is not interrupted halfway.
                 if try await Task(operation: { try await self.replace(node, runs: runs, progress) }).value {
                     started.append(node)
                     progress("node \(node): started")

@@ -11,7 +11,7 @@ import Synchronization
 /// ```
 /// commands, console, experiments ──SupervisorClient──▶ Unix socket ──▶ Supervisor ──▶ nodes, banks, console …
 /// ```
-/// It holds the lock of the workspace for its life. It keeps processes and faults only in memory, and the kernel kills
+/// It holds the lock of the workspace until it ends. It keeps processes and faults only in memory, and the kernel kills
 /// its children when it ends. So a supervisor that is killed leaves nothing to repair.
 package actor Supervisor {
 
@@ -204,7 +204,7 @@ package actor Supervisor {
         now.phase = .stopping
         cancelBody()
         let stop = Task { await stopAll() }
-        // The caller may stop waiting. The stop goes on.
+        // The cluster continues to stop even if the caller stops waiting.
         try await waitUntil(every: .milliseconds(10), for: program.stopTimeout * 2) { now.phase == .stopped }
         return await stop.value
     }

@@ -35,7 +35,7 @@ package struct SupervisorClient: Sendable {
     @discardableResult
     package func down(onlyIfIdle: Bool = false) async throws -> [NodeID] {
         let (killed, connection): ([NodeID], _) = try await call(.down(onlyIfIdle: onlyIfIdle), valueAtEnd: [])
-        // The connection ends with the supervisor's process. An experiment may go on for longer.
+        // The connection ends with the supervisor's process. An experiment may live longer.
         try await onThread { connection.awaitEnd(timeout: .seconds(2)) }
         return killed
     }
@@ -102,7 +102,7 @@ package struct SupervisorClient: Sendable {
     @discardableResult
     package func heal(_ numbers: [Int] = []) async throws -> [ActiveFault] { try await call(.heal(numbers)).value }
 
-    /// Heals one fault, unless it is over already. A restart goes on until it is done.
+    /// Heals one fault, unless it is over already. A restart continues until it is done.
     package func end(_ fault: ActiveFault) async throws {
         if fault.action != .restart { let _: [ActiveFault] = try await call(.end(number: fault.number)).value }
     }

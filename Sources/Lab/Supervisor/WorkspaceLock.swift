@@ -3,7 +3,7 @@ import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanWorkspace
 
-/// The one lock of a workspace. A supervisor holds it for its life, and so does a command that creates or removes the
+/// The one lock of a workspace. A supervisor holds it while it runs, and so does a command that creates or removes the
 /// cluster. It locks the folder itself, so that it needs no file, and works on a full disk.
 package struct WorkspaceLock: Sendable {
     private let descriptor: Int32
@@ -44,7 +44,7 @@ package struct WorkspaceLock: Sendable {
         descriptor = locked
     }
 
-    /// Also removes the folder that was made for the lock, if nothing has been put there.
+    /// Releases the lock. Also removes the folder that was made for the lock, if nothing has been put there.
     package func release() {
         if let madeFolder { rmdir(madeFolder) }
         // A child that is just starting has a copy of the descriptor.

@@ -12,9 +12,9 @@ package struct Availability: Codable, Hashable, Sendable {
         /// The sender had too many payments in flight to take another one.
         case notSent
         case refused
-        /// It had no outcome at its deadline, whatever a later query has found.
+        /// The payment had no outcome at its deadline, whatever a later query has found.
         case unknown
-        /// It was rejected as timed out or offline, in the name of a bank that no fault had touched.
+        /// The payment was rejected as timed out or offline, in the name of a bank that no fault had touched.
         case bankBlamed
 
         /// `nil` = the payment was served.
@@ -49,7 +49,7 @@ package struct Availability: Codable, Hashable, Sendable {
     }
 
     package var offered: UInt64 { unserved.values.reduce(served, +) }
-    /// From 0 to 1; `nil` = nothing was offered.
+    /// The share of the offered payments that were served, from 0 to 1; `nil` = nothing was offered.
     package var share: Double? { offered == 0 ? nil : Double(served) / Double(offered) }
     /// `99.987%`, or `-` if nothing was offered.
     package var percent: String { share?.percentRoundedDown ?? "-" }

@@ -20,7 +20,7 @@ package final class BatchSender: ClientDriverOwner {
     }
 
     private static let batchesInFlight = 6
-    /// It includes the start of a node.
+    /// The client's timeout, long enough for a node to start.
     private static let timeout = MonotonicTime.Span.seconds(120)
 
     private var driver: ClientDriver!

@@ -28,7 +28,7 @@ package final class Excuses: Sendable {
 
     /// Call this whenever a fault begins or ends, and a few times a second.
     ///
-    /// - Parameter stoppedBanks: those that faults stop now; `nil` stands for all banks.
+    /// - Parameter stoppedBanks: the banks that faults stop now; `nil` stands for all banks.
     package func update(stoppedBanks: [ParticipantID?], shardsWithoutQuorum: Set<ShardID> = []) {
         let now = Clocks.monotonic()
         let banks = stoppedAt.withLock { times in

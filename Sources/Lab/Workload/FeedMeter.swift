@@ -51,7 +51,7 @@ package final class FeedMeter: Sendable {
 package struct FeedFigures: Codable, Hashable, Sendable {
     /// A payment is a line for each certificate that names one of its participants.
     package var lines: UInt64
-    /// From the ledger time of a payment until a subscriber was notified.
+    /// The delay from the ledger time of a payment until a subscriber was notified.
     package var p50Ms: Double
     package var p99Ms: Double
 

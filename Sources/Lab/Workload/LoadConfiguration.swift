@@ -14,7 +14,8 @@ package struct LoadConfiguration: Sendable {
     /// What payers do after a failure, if the load requests authorisations. Their next payments are a part of the
     /// plan's rate. With `nil`, all payers give up.
     package var payers: PayerBehaviour?
-    /// Their payments are a part of the plan's rate. They need `clearing`, with mixed credits and authorisation.
+    /// Payments from abroad. They are a part of the plan's rate. They need `clearing`, with mixed credits and
+    /// authorisation.
     package var abroad = LoadAbroad()
     /// Whether a `Planter` adds payments, on top of the plan's rate.
     package var plants = false

@@ -9,9 +9,9 @@ extension [LoadInterval] {
         return pairs.allSatisfy { new, old in abs(new - old) < 0.1 * Swift.max(new, old) }
     }
 
-    /// By how many a second the payments in flight become more. 0 = the difference may be chance.
+    /// How fast the number of payments in flight grows, per second. 0 = the growth may be chance.
     package var growthPerSecond: Double {
-        // Tenths are like their neighbours, so they would make chance look like growth. Whole seconds are not.
+        // Neighbouring tenths of a second are correlated, and would make noise look like growth. Full seconds are not.
         let points = stride(from: 9, to: count, by: 10).map { last in
             (x: self[last].end, y: Double(self[last - 9...last].map(\.inFlight).median ?? 0))
         }
@@ -19,7 +19,7 @@ extension [LoadInterval] {
         return line.slope
     }
 
-    /// The first whole second after a moment in which the cluster served the payments that were due, and few of them
+    /// The first full second after a moment in which the cluster served the payments that were due, and few of them
     /// late. `nil` = there was none.
     ///
     /// - Parameters:

@@ -12,7 +12,7 @@ package struct LoadInterval: Codable, Hashable, Sendable {
     package var sent: UInt64 = 0
     package var accepted: UInt64 = 0
     package var rejected: UInt64 = 0
-    /// Those of the rejected payments that were not served: see `Availability.Cause.bankBlamed`.
+    /// The rejected payments that were not served: see `Availability.Cause.bankBlamed`.
     package var blamed: UInt64 = 0
     package var refused: UInt64 = 0
     package var unknown: UInt64 = 0

@@ -8,7 +8,7 @@ import SuanpanText
 package struct LoadResult: Codable, Hashable, Sendable {
     package var offeredRate = 0.0
     package var sent: UInt64 = 0
-    /// Those of them that need authorisation.
+    /// The sent payments that need authorisation.
     package var withAuthorisation: UInt64 = 0
     package var notSent: UInt64 = 0
     package var late: UInt64 = 0
@@ -25,7 +25,7 @@ package struct LoadResult: Codable, Hashable, Sendable {
     package var p999Ms = 0.0
     package var p9999Ms = 0.0
     package var maxMs = 0.0
-    /// By `LoadConfiguration.section`; `nil` = the load had no sections.
+    /// The p99 latency of each `LoadConfiguration.section`; `nil` = the load had no sections.
     package var sectionP99Ms: [String: Double]?
     package var availability = Availability()
     /// The p99 that limits apply to. Unlike `p99Ms`, it covers the payments without an outcome, and neither those that

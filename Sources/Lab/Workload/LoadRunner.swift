@@ -27,7 +27,7 @@ package enum LoadRunner {
         let journal = try configuration.journalPath.map { try LineFile(path: $0) }
         let finished = loop.makePromise(of: LoadResult.self)
         let kept = journal == nil ? nil : configuration.journalKept.map { KeptJournal(payments: $0) }
-        // Only the event loop uses these until the load is over.
+        // Sharing the journals is safe: only the event loop uses them until the load is over.
         nonisolated(unsafe) let files = (journal, kept)
         loop.execute {
             do {

@@ -8,7 +8,7 @@ struct LoadStatistics {
     struct Counts {
         var offered: UInt64 = 0
         var sent: UInt64 = 0
-        /// Those of them that need authorisation.
+        /// The sent payments that need authorisation.
         var withAuthorisation: UInt64 = 0
         var notSent: UInt64 = 0
         var late: UInt64 = 0

@@ -30,7 +30,7 @@ package struct OpenPayments: Sendable {
 
     /// The number of slots is a power of two.
     private var ring = [Slot](repeating: Slot(), count: 4_096)
-    /// From the oldest open payment to the newest one. All slots outside of this range are free.
+    /// The sequences from the oldest open payment to the newest one. All slots outside of this range are free.
     private var sequences: Range<UInt64> = 0..<0
 
     package init() {}

@@ -77,8 +77,8 @@ struct PatternSource {
         }
     }
 
-    /// One large theft and many small ones reach a collector. The money goes on in two or three chains of mules. Each
-    /// mule keeps a cut, and the last one everything.
+    /// One large theft and many small ones reach a collector. The money passes through two or three chains of mules.
+    /// Each mule keeps a cut, and the last one everything.
     private mutating func muleRing(_ collector: Transfer.Account) -> Attempt {
         var stages = [pay(collector, 1, times: 150_000...250_000), pay(collector, number(8...30), times: 500...5_000)]
         let loot = stages.joined().reduce(0) { $0 + $1.amount }

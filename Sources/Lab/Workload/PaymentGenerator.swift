@@ -15,10 +15,10 @@ package enum LoadMix: String, Codable, Sendable, CaseIterable {
 
 /// Which payments the debtor's bank authorises before money moves.
 package enum LoadAuthorisations: String, Codable, Sendable, CaseIterable {
-    /// Those that the `LoadMix` names.
+    /// The payments that the `LoadMix` names.
     case mixed = "mix"
-    /// All of them. The debtor of a payout or refund is the institution that sends it, so the institution authorises it
-    /// itself.
+    /// All payments. The debtor of a payout or refund is the institution that sends it, so the institution authorises
+    /// it itself.
     case always
     /// None. So there are no signings, which always need it, and no refunds: only the responses of the banks show a
     /// load which payments it can refund.
@@ -287,7 +287,7 @@ package struct PaymentGenerator {
         if refundable.count < Self.recentCount { refundable.append((payment, identity)) }
     }
 
-    /// Puts the refund of a whole payment into `instruction`. Returns the identity that sends the refund, or `nil` if
+    /// Puts a full refund of a payment into `instruction`. Returns the identity that sends the refund, or `nil` if
     /// there is no payment to refund.
     private mutating func refund() -> Int? {
         guard !refundable.isEmpty else { return nil }

@@ -8,7 +8,7 @@ struct ServiceMeter {
     private(set) var excuses = Excuses.State()
     /// For each shard, the last moment at which faults had taken its quorum.
     private var lackedQuorumAt: [UInt64]
-    /// Of the payments whose shard had its quorum from their beginning to their end.
+    /// The availability of the payments whose shard had its quorum from their beginning to their end.
     private var withQuorum = Availability()
     private var waitsWithQuorum = LoadStatistics.histogram()
     private var otherWaits = LoadStatistics.histogram()

@@ -4,7 +4,7 @@ import SuanpanGrowth
 import SuanpanWire
 import SuanpanWorkspace
 
-/// Founds the cluster, once in its life. If it were founded again after the loss of all disks, old payment ids would
+/// Founds the cluster, exactly once. If it were founded again after the loss of all disks, old payment ids would
 /// get new decisions.
 extension Admin {
     /// Gives all nodes the first map, or continues an interrupted attempt. Returns `false` if the cluster exists.

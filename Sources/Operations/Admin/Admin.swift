@@ -34,18 +34,18 @@ package struct Admin: Sendable {
 
     // MARK: - Clients
 
-    /// For changes to the directory, and for operations on nodes.
+    /// A client for changes to the directory, and for operations on nodes.
     package func asOperator(timeout: Duration = .seconds(10)) throws -> SuanpanClient {
         try client("operator", timeout)
     }
 
-    /// For reading the data of any participant. An operator may read it too.
+    /// A client for reading the data of any participant. An operator may read it too.
     package func asRegulator(timeout: Duration = .seconds(10)) throws -> SuanpanClient {
         let hasOwn = FileStore.exists(workspace.certificates.certificate("regulator"))
         return try client(hasOwn ? "regulator" : "operator", timeout)
     }
 
-    /// For what everybody may read. A participant's own workspace has only its own certificate.
+    /// A client for what everybody may read. A participant's own workspace has only its own certificate.
     package func asAnybody(timeout: Duration = .seconds(10)) throws -> SuanpanClient {
         let certificates = workspace.certificates
         let names = ["regulator", "operator"] + certificates.participants.map { Certificates.name(of: $0) }

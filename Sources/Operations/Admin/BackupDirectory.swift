@@ -70,7 +70,7 @@ package final class BackupDirectory: BackupFiles {
             try body()
         } catch {
             abandon(name)
-            // Without the file's name, the text stays the same while the cause does.
+            // Omits the file's name, so that the message stays the same as long as the cause does.
             throw .disk("cannot write to \(path):\(String(describing: error).split(separator: ":").last ?? "")")
         }
     }

@@ -80,7 +80,8 @@ package struct CertificateChanges: Sendable {
             + step.progress
     }
 
-    /// Only one command changes certificates at a time. That needs no supervisor: the nodes may be elsewhere.
+    /// Takes a file lock, so that only one command changes certificates at a time. The lock does not depend on a
+    /// supervisor, because the nodes may run on other machines.
     private func lockCertificates() throws(Failure) -> Int32 {
         guard workspace.hasCluster else { throw .noCluster(workspace: workspace.root) }
         return try workspace.lock(certificates.lockFile)
@@ -95,7 +96,7 @@ package struct CertificateChanges: Sendable {
             return file.revoked == nil
         }
         guard !nodes.isEmpty else { return }
-        // With the new line in its file, a node does not start without the list.
+        // Creates the revocation list first: once `node.yaml` names the list, the node does not start without it.
         if try certificates.lists() == nil { try certificates.writeLists(of: certificates.issuer()) }
         throw .configuration(
             "\(nodes.named) would not read the revocation list. Add this line to node.yaml of each, and restart them. "
@@ -144,7 +145,7 @@ package struct CertificateChanges: Sendable {
     /// Nodes that do not run read the files when they start.
     private func reloadNodes(_ processes: any ProcessControl) async throws {
         var waiting = try processes.runningNodes()
-        // They refuse to load such a certificate.
+        // Skips nodes whose new certificate is not acceptable, because they would refuse to load it.
         let refused = waiting.filter { certificates.refusal(of: $0) != nil }
         if !refused.isEmpty { progress("\(refused.named): nobody accepts the certificate, so the old files stay") }
         waiting.removeAll(where: refused.contains)

@@ -40,7 +40,7 @@ package struct NodeProbe: Sendable {
         }
     }
 
-    /// For many requests: they share one connection.
+    /// Sends a request to a node. Repeated calls share one connection.
     package func call<R: Request>(_ request: R, to node: TopologyNode) async -> Result<R.Reply, Failure> {
         let endpoint = certificates.endpoint(node.address, node.port, node: node.id, of: cluster, as: holder)
         do {

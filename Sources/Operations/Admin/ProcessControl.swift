@@ -29,7 +29,7 @@ extension ProcessControl {
 
 /// The newest process of a node.
 package struct NodeProcess: Sendable {
-    /// `nil` if it has ended.
+    /// `nil` if the process has ended.
     let pid: Int32?
     let started: MonotonicTime
     let isPaused: Bool

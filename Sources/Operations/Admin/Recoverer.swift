@@ -7,7 +7,7 @@ import SuanpanSettlement
 import SuanpanWire
 import SuanpanWorkspace
 
-/// Drives a `Recovery` with the nodes and the central bank of a workspace. The nodes may run on any machine.
+/// Drives a disaster recovery with the nodes and the central bank of a workspace. The nodes may run on any machine.
 package struct Recoverer: Sendable {
     private let admin: Admin
     private var workspace: Workspace { admin.workspace }
@@ -15,7 +15,7 @@ package struct Recoverer: Sendable {
     package var lost: [NodeID] = []
     /// Whether an epoch begins also if every shard has a leader.
     package var isForced = false
-    /// The directory of a backup. A lost shard goes on from there if the nodes have less.
+    /// The directory of a backup. A lost shard is restored from it if the nodes have less of the shard's log.
     package var backup: String?
     /// Whether all disks must be empty, or from an interrupted restore.
     package var needsEmptyDisks = false

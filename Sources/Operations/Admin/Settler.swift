@@ -10,7 +10,7 @@ import SuanpanWire
 import SuanpanWorkspace
 
 /// Drives a `SettlementAgent` with the cluster and the central bank of a workspace. It may be cancelled or killed at
-/// any moment: the next one goes on, and no window is settled twice.
+/// any moment: the next settler continues the work, and no window is settled twice.
 package struct Settler: Sendable {
     private let admin: Admin
     private var workspace: Workspace { admin.workspace }
@@ -114,7 +114,7 @@ package struct Settler: Sendable {
         switch error {
         case ClientError.misconfigured: false
         case is ClientError: true
-        // The central bank refuses an old epoch only until the recovery has ended.
+        // The central bank refuses an old epoch only until the disaster recovery has ended.
         case let failure as Failure: [.oldEpoch, .file, .notDurable, .notRunning].contains(failure.code)
         default: false
         }

@@ -9,7 +9,7 @@ import SuanpanWorkspace
 package struct WindowStatusPoll: Sendable {
     package enum State: String, Encodable, Sendable {
         case open
-        /// It is cut off. Some shards still wait for credits.
+        /// The window is cut off. Some shards still wait for credits.
         case closing
         /// All sums are final.
         case closed

@@ -17,7 +17,7 @@ package struct GatewayProcess: Sendable {
     private let workspace: Workspace
     private let number: Int
     private let host, adminHost: String
-    /// By default, the ports that the cluster has reserved for this gateway.
+    /// The HTTPS and admin ports. By default, the ports that the cluster has reserved for this gateway.
     package var port, adminPort: Int?
     /// Overrides the store of `gateway.yaml`.
     package var store: String?
@@ -106,7 +106,7 @@ package struct GatewayProcess: Sendable {
         }
     }
 
-    /// Throws an error if one of them is in use.
+    /// The gateway's ports. Throws if one of them is in use.
     private func ports() throws -> (https: Int, admin: Int) {
         let kept =
             try port == nil && workspace.hasCluster ? workspace.state().gateways.dropFirst(number - 1).first : nil

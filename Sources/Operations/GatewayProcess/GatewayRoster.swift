@@ -12,7 +12,7 @@ import SuanpanWorkspace
 struct GatewayRoster: Sendable {
     private let workspace: Workspace
     private let topology: ClusterTopology
-    /// By the name of their certificate.
+    /// The clients of the cluster, keyed by the name of their certificate.
     private var clients: [String: SuanpanClient] = [:]
 
     init(_ workspace: Workspace, _ topology: ClusterTopology) {

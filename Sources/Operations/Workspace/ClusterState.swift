@@ -12,8 +12,8 @@ package struct ClusterState: Codable, Hashable, Sendable {
         package var address: String
         package var port: UInt16
         package var admin: UInt16
-        /// `cluster recover` has given up the node's disks up to this one. Their data contradicts that of their shards,
-        /// so the node must not start with one of them.
+        /// `cluster recover` has given up the node's disks up to this incarnation. Their data contradicts that of their
+        /// shards, so the node must not start with one of them.
         package var lostIncarnation: Incarnation?
 
         /// A node of a new cluster.
@@ -59,7 +59,7 @@ package struct ClusterState: Codable, Hashable, Sendable {
 
     package var version = currentVersion
     package var cluster: String
-    /// Those of the map with the number `mapNumber`.
+    /// The nodes of the cluster map with the number `mapNumber`.
     package var nodes: [Node]
     package var mapNumber: UInt64 = 1
     /// The nodes that have left the map. Their folders stay.
@@ -72,7 +72,7 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var allowFaults: Bool
     /// The number of participants that were generated for this cluster; 0 if they come from a file.
     package var participants: Int
-    /// Whether they are in the directory.
+    /// Whether the participants are in the directory.
     package var isImported = false
     /// Whether simulated banks run beside the nodes.
     package var hasBanks = false
@@ -134,7 +134,7 @@ package struct NewNode: Codable, Hashable, Sendable {
     package var city: String?
     package var dataCentre: String?
     package var id: NodeID?
-    /// Of a node that somebody else starts. `nil` = the supervisor starts it on this machine.
+    /// The address of a node that somebody else starts. `nil` = the supervisor starts it on this machine.
     package var address: String?
     package var port: UInt16?
 

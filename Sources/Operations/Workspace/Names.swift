@@ -1,18 +1,18 @@
 import SuanpanClearingModel
 
 extension [NodeID] {
-    /// For a sentence: `node 3`, or `nodes 1, 2`.
+    /// The nodes for a sentence: `node 3`, or `nodes 1, 2`.
     package var named: String {
         let ids = map(\.description)
         return ids.count == 1 ? "node \(ids[0])" : "nodes \(ids.joined(separator: ", "))"
     }
 
-    /// As a target of `cluster restart`: `1,2`.
+    /// The nodes as a target of `cluster restart`: `1,2`.
     package var target: String { map(\.description).joined(separator: ",") }
 }
 
 extension [ShardID] {
-    /// For a sentence: `the directory and shards 1-4`.
+    /// The shards for a sentence: `the directory and shards 1-4`.
     package var named: String { ShardList(self).named }
 }
 
@@ -38,13 +38,13 @@ package struct ShardList {
         return parts.isEmpty ? "-" : parts.joined(separator: " ")
     }
 
-    /// For a cell of a table.
+    /// The list, shortened to fit a cell of a table.
     package var short: String {
         if text.count <= Self.length { return text }
         return shards.first == 0 ? "directory, \(shards.count - 1) more" : "\(shards.count) shards"
     }
 
-    /// For a sentence: with the word "shard" where numbers follow.
+    /// The list for a sentence, with the word "shard" where numbers follow.
     package var named: String {
         let numbered = ShardList(shards.filter { $0 != 0 }.map { ShardID($0) })
         let directory = shards.first == 0 ? ["the directory"] : []

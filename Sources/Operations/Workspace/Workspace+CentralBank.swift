@@ -5,7 +5,7 @@ import SuanpanSettlement
 import SuanpanText
 
 /// The simulated central bank is a file, and no process. Whoever asks locks the file, changes the books, and writes
-/// them before it goes on. A slow bank is a pause afterwards, and a lost reply is one that the caller does not look
+/// them before it continues. A slow bank is a pause afterwards, and a lost reply is one that the caller does not look
 /// at. So no process has to be started, watched or ended.
 extension Workspace {
     /// The content of the file.

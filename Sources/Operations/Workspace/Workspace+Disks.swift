@@ -36,7 +36,7 @@ extension Workspace {
         return incarnation <= lost
     }
 
-    /// That of the node's disk; `nil` = it has no readable identity.
+    /// The incarnation of the node's disk; `nil` = the disk has no readable identity.
     private func incarnation(of node: NodeID) -> Incarnation? {
         (try? FileStore.bytes("\(dataDirectory(node))/\(FileName.identity)")).flatMap { NodeIdentity($0) }?.replica
             .incarnation

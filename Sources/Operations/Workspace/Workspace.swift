@@ -47,7 +47,8 @@ package struct Workspace: Hashable, Sendable {
 
     /// The path that suggested commands must name; `nil` if this is the default workspace.
     package var explicitPath: String? { self == Workspace() ? nil : root }
-    /// For a command that is stored, or that is about another cluster than the present command.
+    /// The `--dir` option for a suggested command that is stored, or that concerns another cluster than the current
+    /// one.
     package var dirOption: String { " --dir \(root.shellWord)" }
 
     package var hasCluster: Bool { FileStore.exists(stateFile) }

@@ -35,7 +35,7 @@ package enum Terminal {
         write(JSON.text(report), to: STDERR_FILENO)
     }
 
-    /// Writes whole lines, all at once. JSON stays as it is on a terminal too.
+    /// Writes complete lines in one call. JSON is written unchanged, also on a terminal.
     package static func out(lines: [UInt8]) {
         if isTerminal, lines.first != UInt8(ascii: "{") { return out(String(decoding: lines, as: UTF8.self)) }
         lines.withUnsafeBufferPointer { write($0, to: STDOUT_FILENO) }

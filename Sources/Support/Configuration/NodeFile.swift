@@ -9,7 +9,7 @@ package struct NodeFile: Hashable, Sendable {
     package var node: NodeID
     /// The node also connects to other nodes from this address. 0.0.0.0 = all addresses of the machine.
     package var listen: Listener
-    /// On 127.0.0.1.
+    /// The port of the admin listener, on 127.0.0.1.
     package var adminPort: UInt16
     /// All paths are absolute after the file was read.
     package var data: String

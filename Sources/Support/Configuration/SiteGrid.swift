@@ -3,10 +3,10 @@ import SuanpanClearingModel
 /// The cities of a new local cluster, and the data centres in each city. `3x2` = three cities with two
 /// data centres each.
 package struct SiteGrid: Hashable, Sendable, CustomStringConvertible {
-    /// For error messages.
+    /// The syntax of a grid, as error messages explain it.
     package static let form = "give cities x data centres, as in 3x2; there are \(cityNames.count) cities"
 
-    /// In this order.
+    /// The names that the cities of a grid get, in this order.
     package static let cityNames = [
         "Beijing", "Shanghai", "Shenzhen", "Guangzhou", "Chengdu", "Wuhan", "Hangzhou", "Nanjing",
     ]

@@ -2,7 +2,7 @@ import Mustache
 import SuanpanText
 
 extension Embedded {
-    /// Escapes a value for a place between double quotes. That is the same in JSON and in YAML.
+    /// Escapes a value for use between double quotes. JSON and YAML have the same escapes.
     private struct Quoted: MustacheContentType {
         func escapeText(_ text: String) -> String {
             String(JSON.text(text).unicodeScalars.dropFirst().dropLast())

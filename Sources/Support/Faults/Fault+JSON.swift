@@ -10,7 +10,7 @@ extension Fault {
     /// Somebody who injects a fault by hand heals it by hand too. So the text has no times, and the one behind
     /// `stall` does not count.
     package init(json: String) throws(ConfigurationError) {
-        // JSON is YAML.
+        // JSON is valid YAML, so the YAML parser reads it.
         guard let value = try YAMLValue.parse(json, file: "fault") else {
             throw ConfigurationError(
                 file: "fault", problem: "no fault is given", remedy: "write one, as in \(Self.example)")

@@ -29,7 +29,7 @@ extension Fault {
 }
 
 extension Target {
-    /// Whether it means any one of several nodes.
+    /// Whether the target means any one of several nodes.
     fileprivate var isChoice: Bool { if case .follower = self { true } else { self == .random } }
 
     /// The nodes of a fixed target.

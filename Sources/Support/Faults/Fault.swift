@@ -43,7 +43,7 @@ package enum Fault: Codable, Hashable, Sendable {
     case rebalance
     /// An operator recovers the shards that have lost their quorum, and confirms the difference at the central bank.
     ///
-    /// - Parameter fromBackup: whether the run makes a backup from its start, and the recovery uses it.
+    /// - Parameter fromBackup: whether the run keeps a backup from its start, for the disaster recovery to use.
     case recover(fromBackup: Bool)
 
     /// Where a link fault has an effect.
@@ -60,9 +60,9 @@ package enum Fault: Codable, Hashable, Sendable {
 
     /// The delay and bandwidth of a slow link.
     package struct Pace: Codable, Hashable, Sendable {
-        /// One way.
+        /// The delay in one direction.
         package var delayMilliseconds: UInt32
-        /// `nil` = as much as comes.
+        /// The bandwidth; `nil` = unlimited.
         package var bytesPerSecond: UInt64?
         package init(delayMilliseconds: UInt32 = 0, bytesPerSecond: UInt64? = nil) {
             self.delayMilliseconds = delayMilliseconds
@@ -103,7 +103,7 @@ package enum Fault: Codable, Hashable, Sendable {
         /// Whether a node injects it into itself, which needs `allowFaults`.
         package var isInsideNode: Bool { [.links, .disk, .clock].contains(part) }
 
-        /// Whether it has no `for`.
+        /// Whether the fault ends by itself, so that its step takes no `for` key.
         package var endsByItself: Bool { self == .restart || part == .map }
 
         /// Whether a scenario needs `gateways` for it.
@@ -177,7 +177,7 @@ package enum Fault: Codable, Hashable, Sendable {
         }
     }
 
-    /// The targets that it names.
+    /// The targets that the fault names.
     var targets: [Target] {
         var targets: [Target] = []
         _ = replacingTargets { target in

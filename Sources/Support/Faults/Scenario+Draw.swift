@@ -214,7 +214,7 @@ extension FaultDraw {
     private mutating func links(_ kind: Fault.Kind, _ victim: Victim) -> Fault.Links {
         if victim.nodes.isEmpty { return .around(victim.target) }
         let others = nodes.filter { !victim.nodes.contains($0) }
-        // Nobody is left at the other end.
+        // No other node is left for the far end of the links.
         if others.isEmpty { return nodes.count > 3 ? .ring : .around(.node(pick(nodes))) }
         let (target, rest) = (victim.target, Self.target(others))
         // The nodes of one city share no shard.
@@ -239,7 +239,7 @@ extension FaultDraw {
 }
 
 extension Fault {
-    /// Whether its nodes lose their shards without an election timeout.
+    /// Whether the fault's nodes lose their shards without an election timeout.
     fileprivate var deposesAtOnce: Bool {
         if case .clock(_, let skew) = self { return skew.magnitude * 1_000 > Limits.clockTolerance }
         return kind.part == .process || kind == .reset || needsTime

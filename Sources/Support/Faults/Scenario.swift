@@ -35,13 +35,14 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var capacity: Int?
         /// Another rate for the warm-up and the baseline, so that the load takes a step.
         package var from: Int?
-        /// When the load falls to a quarter of its rate, in seconds. So a run shows the recovery from an overload.
+        /// When the load falls to a quarter of its rate, in seconds. This shows how the cluster recovers from an
+        /// overload.
         package var until: Double?
         /// `transfers` (no authorisation) or `clearing` (most payments need it).
         package var mix = "transfers"
         package var credits = "mix"
         package var authorise = "mix"
-        /// So many payments are made before the warm-up. After the last fault, a sample of them is sent again.
+        /// How many payments are made before the warm-up. After the last fault, a sample of them is sent again.
         package var stored: Int?
         /// The time before the measurement.
         package var warmUp = 0.0
@@ -61,17 +62,17 @@ package struct Scenario: Codable, Hashable, Sendable {
 
     /// How the simulated banks respond.
     package enum Banks: String, CaseIterable, Codable, Sendable {
-        /// As real banks do: after 20 to 200 ms, and with some declines.
+        /// The banks respond as real banks do: after 20 to 200 ms, and with some declines.
         case usual
-        /// They approve at once, and subscribe to their bookings.
+        /// The banks approve at once, and subscribe to their bookings.
         case instant
     }
 
     /// Who is notified of the payments while they are made.
     package enum Subscribers: Codable, Hashable, Sendable {
-        /// So many service bureaus. Together they are notified of the payments of all participants.
+        /// This number of service bureaus. Together they are notified of the payments of all participants.
         case bureaus(Int)
-        /// So many subscribers to all payments. They never read what the nodes send.
+        /// This number of subscribers to all payments. They never read what the nodes send.
         case unread(Int)
 
         package var count: Int {
@@ -149,7 +150,7 @@ package struct Scenario: Codable, Hashable, Sendable {
     package var longestP99: Double?
     /// True if the run may shed load, but must not collapse (docs/operating/verdicts.md).
     package var forbidsCollapse = false
-    /// True if faults may take away the quorum of some shard for good. Then the shard may stop, but never be wrong.
+    /// True if faults may take away a shard's quorum permanently. The shard may then stop, but must never be wrong.
     package var mayStop = false
     /// The seed from which the faults were drawn. Such a fault may leave no evidence.
     package var seed: UInt64?
@@ -186,12 +187,13 @@ extension Scenario {
     /// Whether a step adds, decommissions or rebalances nodes.
     package var changesNodes: Bool { steps.contains { $0.fault.kind.part == .map && $0.fault.kind != .recover } }
 
-    /// Whether it recovers from a disaster, and so may lose acknowledged payments.
+    /// Whether the scenario has a disaster recovery, and so may lose acknowledged payments.
     package var acceptsLoss: Bool { steps.contains { $0.fault.kind == .recover } }
 
     package var hasBackup: Bool { steps.contains { $0.fault == .recover(fromBackup: true) } }
 
-    /// The cities of the nodes that its steps add, in the order of their numbers. These follow those of `cluster`.
+    /// The cities of the nodes that the steps add, ordered by node number. Added nodes are numbered after the nodes of
+    /// `cluster`.
     package var addedCities: [String] {
         steps.flatMap { step -> [String] in
             guard case .addNode(let cities, _) = step.fault else { return [] }

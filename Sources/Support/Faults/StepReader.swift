@@ -8,10 +8,10 @@ struct StepReader {
     /// Stands in the place of a step that a run has left out. So the other steps keep their numbers.
     static let leftOut = "left out"
 
-    /// It has the steps that stand above.
+    /// The scenario with the steps that have been read so far.
     private var scenario: Scenario
 
-    /// For each entry above, the number of its last step. They differ after an entry that is repeated.
+    /// For each entry of the file read so far, the number of its last step. A repeated entry makes several steps.
     private var lastNumbers: [Int] = []
     private var steps: [Scenario.Step] { scenario.steps }
     private var faults: FaultFormat {
@@ -91,7 +91,7 @@ struct StepReader {
         }
     }
 
-    /// Adds a step, if it fits those above.
+    /// Adds a step, unless it contradicts the earlier steps.
     private mutating func add(_ step: Scenario.Step, _ value: YAMLValue) throws(ConfigurationError) {
         if step.fault == .day, steps.contains(where: { $0.fault == .day }) {
             throw value.error("the day changes twice", "leave one out: an operator can open only the next day")

@@ -17,7 +17,7 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
     /// Any one of the running nodes.
     case random
 
-    /// For error messages.
+    /// The syntax of a target, as error messages explain it.
     package static let forms =
         "node numbers (3 or 3,4), all, random, site:NAME, site:NUMBER, follower:SHARD, leader:SHARD, "
         + "leader:directory or leader:busiest"

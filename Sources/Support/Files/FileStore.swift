@@ -34,7 +34,7 @@ package enum FileStore {
         }
     }
 
-    /// The last lines of a log, for an error. Those before the offset are left out.
+    /// The last lines of a log, for an error. Lines before the offset are left out.
     package static func lastLines(of path: String, after offset: Int) -> [Substring] {
         let end = try? withFile(path, O_RDONLY, to: "read") { file in
             let size = Int(try file.seek(offset: 0, from: .end))

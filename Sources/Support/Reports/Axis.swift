@@ -47,11 +47,11 @@ package struct Axis {
     /// Where a value stands: 0 is the beginning of the axis, and 1 its end.
     func place(_ value: Double) -> Double { scale.place(value / unit) }
 
-    /// They stand above or below the charts.
+    /// The labels of the ticks, as a drawing to place above or below the charts.
     package var labels: Markup {
         var canvas = Canvas("Axis", height: 20)
         for tick in scale.ticks {
-            // In the middle of the axis' end, a label would not fit on the page.
+            // A label centred on the end of the axis would not fit on the page.
             let side = scale.place(tick) > 0.97 ? "side" : "middle"
             // Lower than the 0 of a chart above it.
             canvas.draw("<text class='\(side)' x='\(Canvas.across(scale.place(tick)))' y='16'>\(text(tick))</text>")

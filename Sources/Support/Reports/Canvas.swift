@@ -3,7 +3,7 @@
 /// Positions from left to right are parts of the width: 0 is left, and 1 is right. Positions from top to bottom are
 /// pixels. Texts at the left of position 0 stand beside the drawing, where the page leaves room for them.
 struct Canvas {
-    /// Paths have a finer grid, so that their coordinates are whole numbers. Those are shorter.
+    /// Paths use a grid finer than pixels, so that their coordinates can be integers, which keep the SVG short.
     private static let columns = 4_000
     private static let rowsInPixel = 10
 

@@ -12,12 +12,12 @@ package struct Flows {
         }
     }
 
-    /// The upper left one of a box, in pixels.
+    /// The upper left corner of a box, in pixels.
     private struct Corner: Hashable {
         let x, y: Int
     }
 
-    /// In pixels.
+    /// The size and spacing of the boxes, in pixels.
     private static let (width, height, gap, pitch) = (172, 52, 44, 60)
     private static let mostRows = 7
 

@@ -2,7 +2,7 @@ import SuanpanText
 
 /// A row with the state that one thing had at each time: for example, which node led a shard.
 package struct Lane {
-    /// What comes later stands in front.
+    /// How a span is drawn. Later cases are drawn in front of earlier ones.
     package enum Look: String, CaseIterable, Sendable {
         case c0, c1, c2, c3, c4, c5, c6, c7, c8
         /// Payments are accepted: a blue bar.
@@ -25,7 +25,7 @@ package struct Lane {
 
     /// The height of a lane in pixels.
     private static let pitch = 16
-    /// A shorter span would not be visible, so it is drawn with this length. A part of the whole axis.
+    /// The least length with which a span is drawn, as a fraction of the axis. A shorter span would be invisible.
     private static let shortest = 0.002
 
     private let name: String

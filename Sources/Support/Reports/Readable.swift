@@ -17,6 +17,6 @@ package enum Readable {
 }
 
 extension Double {
-    /// With at most six decimals. A whole number has no decimal point: `3`, but `0.5`.
+    /// The number with at most six decimals. An integer has no decimal point: `3`, but `0.5`.
     package var plain: String { self == rounded() && abs(self) < 1e15 ? "\(Int(self))" : "\(rounded(places: 6))" }
 }

@@ -19,7 +19,7 @@ package struct Scale: Sendable {
         return Scale(ticks: ticks, low: low, high: end, isLogarithmic: false)
     }
 
-    /// For whole numbers: from 0 to a label. So the axis of a chart that is drawn again and again rarely changes.
+    /// A scale for integers, from 0 to a round number, so that the axis of a live chart rarely changes.
     package static func steady(to high: Double, parts: Int = 4) -> Scale {
         let least = max(high, Double(parts))
         let step = roundNumber(atLeast: least / Double(parts))

@@ -12,7 +12,7 @@ package struct Series: Sendable {
     }
 
     package enum Look: String, Sendable {
-        /// It is filled down to the axis. If the line comes back to where it began, the field inside it is filled.
+        /// The area under the line is filled. If the line returns to its start, the enclosed area is filled instead.
         case area
         case thin
         case blue

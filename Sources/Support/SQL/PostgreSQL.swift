@@ -62,7 +62,8 @@ package final class PostgreSQL: Database {
         while let result = try nextResult(until: end) {
             defer { PQclear(result) }
             if PQresultStatus(result) == PGRES_FATAL_ERROR {
-                // Only the error's details quote rows.
+                // Reports only the primary message (field M), because the error's details may quote the contents of
+                // rows.
                 let reason = PQresultErrorField(result, Int32(UInt8(ascii: "M"))).map { String(cString: $0) }
                 outcome = .failure(reason.map { StoreError("PostgreSQL: \($0)") } ?? connectionError())
             } else {

@@ -92,7 +92,7 @@ package final class SQLite: Database {
         guard access(path + "/", X_OK) == 0 else { throw StoreError("cannot make the folder \(path)") }
     }
 
-    /// Throws if it cannot tell.
+    /// Whether a database file exists. Throws if that cannot be determined.
     package static func exists(_ path: String) throws -> Bool {
         if access(path, F_OK) == 0 { return true }
         guard errno == ENOENT else { throw systemError(path) }

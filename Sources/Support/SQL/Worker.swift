@@ -4,7 +4,7 @@ import Synchronization
 
 /// For whom a task uses a store. Tenants take turns, so one with a thousand waiting calls delays another by one call.
 package enum Tenant {
-    /// 0 = the process itself.
+    /// The tenant of the current task; 0 = the process itself.
     @TaskLocal package static var current: UInt64 = 0
 }
 
@@ -18,14 +18,14 @@ package final class Worker<State: AnyObject>: @unchecked Sendable {
     private let state: State
     private let queue = DispatchQueue(label: "store")
     private let waiting = Mutex(Queues())
-    /// Of the recent calls, the oldest first.
+    /// The deadlines of recent calls, the oldest first, each with the action that times the call out.
     private let timeouts = Mutex<Deque<(end: DispatchTime, fire: @Sendable () -> Void)>>([])
     private let failed = Atomic(0)
 
     private struct Queues {
         typealias Piece = @Sendable (State) -> Void
 
-        /// It comes before the work of all tenants.
+        /// Work that runs before the waiting work of any tenant.
         var started: Deque<Piece> = []
         private var pieces: [UInt64: Deque<Piece>] = [:]
         /// The tenants with waiting work, the next one first.

@@ -11,9 +11,9 @@ package struct CSVLines {
         let isQuoted: Bool
     }
 
-    /// What the header says about the other records.
+    /// What the header says about the other rows.
     private struct Shape {
-        /// The number of fields, with those that have no name.
+        /// The number of fields, including unnamed ones.
         var count: Int
         /// Index columns come before these fields, and empty columns after them.
         var named: Range<Int>
@@ -24,11 +24,11 @@ package struct CSVLines {
     private static var quote: UInt8 { UInt8(ascii: "\"") }
     private static let separators = Array(",;\t|".utf8)
 
-    /// The line in which the present record begins, from 1.
+    /// The line in which the current row begins, from 1.
     package private(set) var number = 0
-    /// What is wrong with the quotes of the present record, or with the number of its fields. They then mean nothing.
+    /// What is wrong with the current row's quotes or number of fields. After an error, its fields are meaningless.
     package private(set) var error: FileError?
-    /// The number of fields of the present record.
+    /// The number of fields of the current row.
     package var count: Int { fields.count }
     /// Whether the file lacks its last line end. Then it may have been cut within its last field.
     package var mayBeCut: Bool { bytes.last.map { !"\r\n".utf8.contains($0) } ?? false }
@@ -36,7 +36,7 @@ package struct CSVLines {
     private let bytes: UnsafeRawBufferPointer
     private let hasComments: Bool
     private var fields: [Field] = []
-    /// `sep=` or the first record decides it.
+    /// The field separator, which a `sep=` line or the first row determines.
     private var separator: UInt8?
     private var shape: Shape?
     private var recordStart = 0
@@ -84,7 +84,7 @@ package struct CSVLines {
         return CSVHeader(texts, known: known, separator: separator)
     }
 
-    /// Goes to the next record. Returns `false` at the end of the file.
+    /// Goes to the next row. Returns `false` at the end of the file.
     package mutating func advance() -> Bool {
         while next < bytes.count {
             (number, recordStart, error) = (nextNumber, next, nil)
@@ -108,7 +108,7 @@ package struct CSVLines {
         UnsafeRawBufferPointer(rebasing: bytes[fields[index].content])
     }
 
-    /// Without the apostrophe that `CSVWriter` puts before a formula.
+    /// A field's text, without the apostrophe that `CSVWriter` puts before a formula.
     package func text(_ index: Int) -> String {
         let field = field(index)
         let text = field.dropFirst(field.first == UInt8(ascii: "'") && CSVWriter.isFormula(field) ? 1 : 0)
@@ -133,7 +133,7 @@ package struct CSVLines {
         }
     }
 
-    /// CRLF counts once.
+    /// Counts the line ends. CRLF counts once.
     static func lineEnds(in text: some Sequence<UInt8>) -> Int {
         var previous: UInt8 = 0
         return text.count { byte in

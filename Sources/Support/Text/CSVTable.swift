@@ -52,7 +52,7 @@ package struct CSVTable: Sendable {
 }
 
 extension CSVLines {
-    /// The fields of the present record, with their positions.
+    /// The fields of the current row, with their positions.
     package var tableFields: [CSVTable.Field] {
         zip(texts, positions).map { CSVTable.Field(text: $0, line: $1.line, column: $1.column) }
     }

@@ -3,14 +3,14 @@ import CSuanpanJansson
 /// Why some bytes are no JSON. It quotes none of them, because they may be personal data.
 package struct JSONError: Error, CustomStringConvertible {
     let reason: String
-    /// Both count from 1.
+    /// The position of the error. Line and column count from 1.
     var place: (line: Int32, column: Int32)?
 
     package var description: String { (place.map { "line \($0), column \($1): " } ?? "") + reason }
 }
 
-/// A JSON value, as the strict reader gives it. That is Jansson: it takes only RFC 8259 in UTF-8, and no repeated key.
-/// So no other reader can find another value in the same bytes.
+/// A JSON value, parsed strictly by Jansson, which accepts only RFC 8259 in UTF-8 without repeated keys. So no other
+/// parser can find a different value in the same bytes.
 package enum JSONValue: Sendable {
     case null
     case flag(Bool)

@@ -1,5 +1,5 @@
 extension [String] {
-    /// Joins words into lines that a terminal shows whole. A word is never broken, even if it has spaces. The lines
+    /// Joins words into lines that fit a terminal's width. A word is never broken, even if it has spaces. The lines
     /// after the first begin with `indent`.
     ///
     /// The last column stays free. The code that clears the rest of a line would also clear a character there.

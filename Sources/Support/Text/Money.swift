@@ -75,7 +75,7 @@ package struct MoneyError: Error, Hashable, Sendable, CustomStringConvertible {
         case thousands
         /// A whole number, which could count major or minor units.
         case ambiguous(UInt128)
-        /// With the minor units that were probably meant.
+        /// The amount has too few decimals. The payload is the minor units that were probably meant.
         case tooFewDecimals(UInt64)
         case tooManyDecimals
         case outOfRange(ClosedRange<UInt64>)

@@ -1,11 +1,11 @@
 extension BinaryInteger {
-    /// With zeros in front, up to a width: `7.zeroPadded(2)` is `07`.
+    /// The number with zeros in front, up to a width: `7.zeroPadded(2)` is `07`.
     package func zeroPadded(_ width: Int, radix: Int = 10) -> String {
         let digits = String(self, radix: radix)
         return String(repeating: "0", count: max(0, width - digits.count)) + digits
     }
 
-    /// With a comma between thousands: `14,870`.
+    /// The number with a comma between thousands: `14,870`.
     package var grouped: String {
         let digits = Array(String(magnitude))
         let text = digits.indices.map { index in
@@ -14,7 +14,7 @@ extension BinaryInteger {
         return self < 0 ? "-\(text)" : text
     }
 
-    /// With a noun: `1 payment`, `2 payments`.
+    /// The number with a noun: `1 payment`, `2 payments`.
     package func counted(_ noun: String) -> String { "\(grouped) \(noun)\(self == 1 ? "" : "s")" }
 }
 

@@ -13,7 +13,7 @@ package struct PaymentLines: Sendable {
     private var second: UInt64?
     private var secondText: [UInt8] = []
 
-    // By the code of the outcome, and by the code of the kind.
+    // Text that is encoded in advance, indexed by outcome code or by kind code.
     private let outcomes: [[UInt8]] = (0...UInt8.max).map { Array(Outcome.name(of: $0).utf8) }
     private let outcomeFields: [[UInt8]] = (0...UInt8.max).map { code in
         PaymentLines.fields(["outcome": Outcome.name(of: code), "isoReason": Outcome(rawValue: code)?.isoReason])

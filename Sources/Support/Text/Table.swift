@@ -17,7 +17,7 @@ package struct Table: Sendable {
         }
     }
 
-    /// As in `7`, `-5,200.00` or `-`. Ids, addresses and lists such as `1,2,3` are no numbers.
+    /// Whether a cell is numeric, like `7`, `-5,200.00` or `-`. Ids, addresses and lists such as `1,2,3` are not.
     private static func isNumber(_ cell: String) -> Bool {
         let parts = cell.dropFirst(cell.hasPrefix("-") ? 1 : 0).split(separator: ".")
         let groups = parts.first?.split(separator: ",") ?? []

@@ -13,7 +13,7 @@ extension WallTime {
         return "\(hoursAndMinutes(seconds / 60)):\((seconds % 60).zeroPadded(2)).\(rest.zeroPadded(3))"
     }
 
-    /// For names of files: `YYYY-MM-DD-HHMMSS`.
+    /// The time as part of a file name: `YYYY-MM-DD-HHMMSS`.
     package var stamp: String {
         let time = timeOfDay.prefix(8).filter { $0 != ":" }
         return "\(date)-\(time)"

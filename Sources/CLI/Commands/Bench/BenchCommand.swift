@@ -89,7 +89,7 @@ struct BenchCommand: AsyncParsableCommand {
         if code != ExitStatus.ok { throw ExitCode(code) }
     }
 
-    /// Also returns an exit code, if a case did not run to its end.
+    /// Runs the cases. Also returns an exit code, if a case did not run to its end.
     private static func run(_ scenarios: [Scenario], _ storage: [StorageCase], _ benchmark: Benchmark) async -> (
         RunFile, Int32?
     ) {

@@ -37,7 +37,7 @@ struct ClusterBanks {
                 (version, known) = (newest, participants.banks.sorted())
             }
             if let error = shift?.state.error {
-                // For example, a shard was recovered without payments of which these banks were notified.
+                // Banks end, for example, if a disaster recovery has lost payments of which they were notified.
                 Terminal.note("new banks begin, because these have ended: \(error)")
                 (shift, reported) = (nil, nil)
             }

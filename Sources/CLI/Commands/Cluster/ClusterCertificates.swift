@@ -107,10 +107,10 @@ struct CertificateOptions: ParsableArguments {
     private struct Row: Encodable {
         let name: String
         let holders: [String]
-        /// With the time, so that a certificate that was renewed looks different.
+        /// The date and time of issue. The time tells a renewed certificate from its predecessor.
         let issued: String
         let expires: String
-        /// Negative after the end.
+        /// The days until the certificate expires; negative once it has expired.
         let daysLeft: Int
         let authority: String?
         let state: String

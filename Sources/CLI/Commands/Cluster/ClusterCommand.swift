@@ -72,7 +72,7 @@ struct TargetOptions: ParsableArguments {
 
     var workspace: Workspace { location.workspace }
 
-    /// - Parameter text: another target than that of the argument.
+    /// - Parameter text: a target to read instead of the command's argument.
     func read(_ text: String? = nil) throws -> Target {
         try Target.read(text ?? target)
     }

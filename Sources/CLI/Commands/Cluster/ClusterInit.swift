@@ -95,7 +95,7 @@ struct ClusterRestore: AsyncParsableCommand {
 
     private func restoreNow() async throws {
         let probe = try NodeProbe(workspace)
-        // The recovery names the nodes that stay silent.
+        // A timeout is no error here: the disaster recovery reports the nodes that stay silent.
         try await waitUntil(for: timeout.duration) {
             for node in try workspace.topology().nodes where !lost.contains(node.id) {
                 if case .failure(let error) = await probe.call(RecoveryRequest(to: node.id), to: node),

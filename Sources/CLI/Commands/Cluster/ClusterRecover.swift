@@ -96,7 +96,7 @@ struct PayWithoutDirectory: AsyncParsableCommand {
     }
 }
 
-/// What a recovery or a restore keeps.
+/// What a disaster recovery or a restore keeps.
 struct RecoveryPreview: Encodable {
     struct Shard: Encodable {
         let id: ShardID
@@ -116,9 +116,9 @@ struct RecoveryPreview: Encodable {
         let ledgerTime: WallTime?
     }
 
-    /// The new one; `nil` = nothing is lost.
+    /// The new epoch; `nil` = nothing is lost.
     var epoch: Epoch?
-    /// Those that have lost their quorum.
+    /// The shards that have lost their quorum.
     var shards: [Shard] = []
     var forks: [Fork] = []
 

@@ -51,7 +51,7 @@ struct FaultOptions: ParsableArguments {
 }
 
 extension DurationOption {
-    /// What a link or a sync may take longer.
+    /// The allowed range for the delay of a link or a sync.
     static let delays = DurationOption(argument: "1ms")!...DurationOption(seconds: 60)
     static let skews = DurationOption(argument: "1ms")!...DurationOption(argument: "720h")!
 

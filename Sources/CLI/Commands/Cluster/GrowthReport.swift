@@ -31,7 +31,7 @@ struct GrowthReport: Encodable {
 
     private(set) var nodes: [Node]
     let added: [NodeID]
-    /// As planned. The cluster may choose others.
+    /// The planned moves. The cluster may choose different ones.
     let moves: [Move]
     let bytes: UInt64
     let estimatedSeconds: Int

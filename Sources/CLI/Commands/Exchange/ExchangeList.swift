@@ -186,7 +186,7 @@ private struct ExchangeLine: Encodable {
 }
 
 extension Exchange {
-    /// Why the provider has not resolved it.
+    /// Why the provider has not resolved the exchange.
     fileprivate var note: String? {
         let reason: String
         switch blocker {

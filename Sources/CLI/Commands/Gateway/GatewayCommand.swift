@@ -44,7 +44,7 @@ struct GatewayRun: AsyncParsableCommand {
     var schemas: String?
 
     func run() async throws {
-        // The value may have a password.
+        // The error does not quote the value, because it may contain a password.
         if let store, !GatewayFile.isStore(store) { throw Failure.usage("--store: give \(GatewayFile.storeForm)") }
         for (flag, host) in [("--host", host), ("--admin-host", adminHost)] where !TopologyFile.isNumericAddress(host) {
             throw Failure.usage("\(flag) '\(host)': give an IP address of this machine. Names belong in gateway.yaml")

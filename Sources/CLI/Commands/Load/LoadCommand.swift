@@ -87,7 +87,7 @@ struct LoadCommand: AsyncParsableCommand {
         if result.accepted == 0 { throw ExitCode(ExitStatus.failed) }
     }
 
-    /// The first Ctrl-C ends the plan, and the second one the wait for outcomes. The journal is whole in both cases.
+    /// The first Ctrl-C ends the plan, and the second one the wait for outcomes. The journal is complete in both cases.
     private func run(_ load: LoadConfiguration) async throws -> LoadResult {
         let stops = Atomic(0)
         let stop: @Sendable () -> Void = { stops.add(1, ordering: .relaxed) }

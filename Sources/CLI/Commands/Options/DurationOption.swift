@@ -4,7 +4,7 @@ import SuanpanWorkload
 /// A duration on the command line, as in `200ms`, `5s`, `2m` or `1h`.
 struct DurationOption: ExpressibleByArgument, CustomStringConvertible, Comparable {
     let seconds: Double
-    /// As the user has typed it.
+    /// The duration as the user typed it.
     let description: String
 
     init(seconds: Int) {
@@ -18,11 +18,11 @@ struct DurationOption: ExpressibleByArgument, CustomStringConvertible, Comparabl
         description = argument
     }
 
-    /// What a command may wait for.
+    /// The allowed range for a command's timeout.
     static let timeouts = DurationOption(argument: "1ms")!...DurationOption(argument: "24h")!
-    /// The same, or no wait at all.
+    /// Like `timeouts`, but zero is allowed too.
     static let waits = DurationOption(seconds: 0)...timeouts.upperBound
-    /// What an authoriser may take.
+    /// The allowed range for the time that a bank has to respond to an authorisation request.
     static let responseTimeouts = DurationOption(argument: "100ms")!...DurationOption(argument: "10m")!
 
     static func < (a: Self, b: Self) -> Bool { a.seconds < b.seconds }

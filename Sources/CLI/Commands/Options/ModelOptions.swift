@@ -6,7 +6,7 @@ import SuanpanGatewayModel
 extension TransactionID: ExpressibleByArgument {
     public init?(argument: String) { self.init(argument) }
 
-    /// For the help of an option, which the argument parser also shows after a wrong value.
+    /// The syntax of an id, for the help of an option, which the argument parser also shows after a wrong value.
     static let form = "DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE, as in 104-7-20261123-42"
 }
 

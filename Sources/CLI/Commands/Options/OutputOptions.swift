@@ -13,7 +13,7 @@ struct OutputOptions: ParsableArguments {
 
     func render(_ result: some Output) { render(result, text: result.text) }
 
-    /// For a result whose text needs more than its JSON has, such as the names of participants.
+    /// Prints a result whose text needs more than its JSON has, such as the names of participants.
     func render(_ result: some Encodable, text: @autoclosure () -> String) {
         if json { Terminal.out(lines: JSON.bytes(result) + [UInt8(ascii: "\n")]) } else { Terminal.say(text()) }
     }

@@ -32,7 +32,7 @@ struct OversightReport: AsyncParsableCommand {
         let completeUntil: WallTime?
         let gaps: [Gap]
         let declarationErrors: [String]
-        /// By the name of the CSV file.
+        /// The number of rows, keyed by the name of the CSV file.
         let rows: [String: Int]
     }
 

@@ -109,7 +109,7 @@ struct PaymentLookUp: ParsableArguments {
         try options.finish(report, adding: details, text: lines.joined(separator: "\n"))
     }
 
-    /// It throws nothing: an error's exit code would say that the payment was rejected.
+    /// Looks a payment up in the archive. Never throws: an error's exit code would say that the payment was rejected.
     private func archived(_ id: TransactionID, _ client: SuanpanClient) async -> FeedLine? {
         do {
             guard let archive = try archive.fallback(for: client, in: options.workspace) else { return nil }

@@ -100,7 +100,7 @@ struct PlanCommand: AsyncParsableCommand {
         return verdict
     }
 
-    /// The record of a run that has measured nothing yet.
+    /// The `PlanRecord` of a run that has measured nothing yet.
     private func record(_ requirements: PlanRequirements, _ existing: Workspace?) async throws -> PlanRecord {
         let cluster = try existing.map { PlanRecord.Cluster(try $0.topology()) } ?? PlanRecord.Cluster(PlanRun.shape)
         let command = (["suanpan"] + CommandLine.arguments.dropFirst()).map(\.shellWord).joined(separator: " ")

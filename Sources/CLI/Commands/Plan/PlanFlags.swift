@@ -43,7 +43,7 @@ package struct PlanFlags: ParsableArguments {
     package func read(_ earlier: PlanRequirements? = nil, date: UInt64) throws(Failure) -> PlanRequirements {
         var new = earlier ?? PlanRequirements(date: date)
         if let slo { (new.quantile, new.milliseconds) = (slo.quantile, slo.milliseconds) }
-        // The user gives the rate of today, and not that of the day of the earlier run.
+        // `--peak` is today's rate, so it also replaces the date of the earlier measurement.
         if let peak { (new.peak, new.date) = (Double(peak), date) }
         new.errors = errors ?? new.errors
         new.average = average.map { Double($0) } ?? new.average
@@ -65,7 +65,7 @@ package struct PlanFlags: ParsableArguments {
 
 extension PlanRequirements.Survival: ExpressibleByArgument {}
 
-/// Of memory and disk, in bytes.
+/// The allowed sizes of memory and disk, in bytes.
 private let sizes = 1e9...1e17
 
 private func size(_ text: String) throws -> PlanRequirements.Machine {
@@ -81,7 +81,7 @@ private func size(_ text: String) throws -> PlanRequirements.Machine {
 }
 
 private func objective(_ text: String) throws -> (quantile: Double, milliseconds: Double) {
-    // A load measures only these.
+    // A load measures only these quantiles.
     let quantiles = ["p50": 0.5, "p90": 0.9, "p99": 0.99, "p99.9": 0.999, "p99.99": 0.9999]
     let parts = text.split(separator: "=").map(String.init)
     guard parts.count == 2, let quantile = quantiles[parts[0]], let seconds = Double(seconds: parts[1]) else {

@@ -98,7 +98,7 @@ struct CalendarShow: AsyncParsableCommand {
         output.render(result)
     }
 
-    /// As in `UTC+08:00`.
+    /// Formats a time zone's offset, as in `UTC+08:00`.
     static func zone(_ minutes: Int32) -> String {
         "UTC" + (minutes < 0 ? "-" : "+") + hoursAndMinutes(minutes.magnitude)
     }

@@ -119,7 +119,7 @@ private struct SettledWindow: Output {
 
     let window: WindowID
     let digest: String
-    /// A difference does not count them.
+    /// The number of payments; `nil` for the settlement of a difference, which does not count them.
     let payments: UInt64?
     let participants: Int
     let collected: [Collected]

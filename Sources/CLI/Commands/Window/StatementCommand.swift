@@ -13,7 +13,7 @@ import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 
-/// Whose payments of which window.
+/// The options that choose a participant and a window.
 struct StatementOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "A closed window. Windows are numbered from 1.") var window: WindowID

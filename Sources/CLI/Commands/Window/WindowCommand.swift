@@ -40,7 +40,7 @@ extension WindowID: ExpressibleByArgument {
         self.init(number)
     }
 
-    /// For a window that had opened before a loss.
+    /// The warning for a window that had opened before a loss.
     var lossNote: String {
         """
         window \(self) is older than the last loss. It may lack payments, or have corrections

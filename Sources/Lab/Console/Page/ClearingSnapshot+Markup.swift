@@ -41,7 +41,7 @@ extension ClearingSnapshot {
 
     private func liquidityTable(_ group: [PositionReply]) -> Markup {
         let rows = group.map { one -> Markup in
-            // What it could pay if it had not paid or received anything since the last settlement.
+            // What the participant could pay if it had not paid or received anything since the last settlement.
             let opening = one.settled + one.prefunded + Int128(one.netDebitCap)
             let bar = Bars([(value: Double(one.available), look: .blue)], to: Double(opening))
             return row(one.participant, bar, Money(one.available, currency: one.currency).description)

@@ -1,7 +1,7 @@
 import SuanpanReports
 
 extension ConsoleHistory {
-    /// More would not be readable.
+    /// The most faults that are drawn. More would not be readable.
     private static let mostFaults = 20
 
     /// The charts, without a heading. They take less than 40 KB.

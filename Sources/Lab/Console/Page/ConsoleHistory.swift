@@ -29,11 +29,11 @@ package struct ConsoleHistory: Sendable {
         let number: Int
         let text: String
         let begin: Double
-        /// `nil` = it lasts.
+        /// When the fault ended; `nil` = it is still active.
         fileprivate(set) var end: Double?
     }
 
-    /// In seconds.
+    /// How much time the history covers, in seconds.
     static let length = 600.0
     private static let nanosecondsInSlot: UInt64 = 2_000_000_000
 

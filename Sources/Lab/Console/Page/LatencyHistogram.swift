@@ -22,7 +22,7 @@ extension LatencyHistogram {
             samples += Double(count)
             lower = limit
         }
-        // It is in the bucket without a bound.
+        // The quantile lies in the last bucket, which has no upper bound, so its lower bound is the best estimate.
         return lower
     }
 }

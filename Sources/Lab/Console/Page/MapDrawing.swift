@@ -11,7 +11,7 @@ struct MapDrawing {
     /// If there are more shards, a node has their number instead of squares.
     private static let mostSquares = 24
     private static let columns = 7
-    /// From one square to the next.
+    /// The distance from one square to the next.
     private static let pitch = 9.0
 
     let snapshot: ClusterSnapshot
@@ -19,7 +19,7 @@ struct MapDrawing {
     /// The links with an injected partition.
     let cut: Set<[NodeID]>
     let layout: MapLayout
-    /// By leader; 0 = no leader.
+    /// The Raft groups, keyed by the node that leads them; 0 = no leader.
     private let groups: [NodeID: [ClusterStatus.Group]]
     private let hasSquares: Bool
 

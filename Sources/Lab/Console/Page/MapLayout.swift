@@ -57,11 +57,11 @@ struct MapLayout {
         }
     }
 
-    /// Of the circle that stands for a node.
+    /// The radius of the circle that stands for a node.
     static let radius = 17.0
     private static let nodeWidth = 84.0
     private static let (titleHeight, labelHeight) = (36.0, 16.0)
-    /// Between two data centres.
+    /// The space between two data centres.
     private static let gap = 14.0
     private static let border = 10.0
     /// A narrower drawing would become too large on the screen.

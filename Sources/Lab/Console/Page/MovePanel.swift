@@ -11,7 +11,7 @@ struct MovePanel {
         struct Choice: Encodable {
             let title: String
             let about: String
-            /// On the button that confirms it.
+            /// The label of the button that confirms the change.
             let words: String
             let body: NodeChange
         }

@@ -82,7 +82,7 @@ package struct PaymentSample: Sendable {
         responses[bank, default: []].append((line.decision.ledgerTime, milliseconds))
     }
 
-    /// Those with a problem first, then the busiest.
+    /// The banks: the ones with a problem first, then the busiest.
     private var banks: [Bank] {
         responses.map { id, all in
             let times = all.compactMap(\.milliseconds)

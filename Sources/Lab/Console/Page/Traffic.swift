@@ -13,7 +13,7 @@ struct Traffic: Sendable {
 
     /// The last metrics of each node, with their time in seconds of the monotonic clock.
     private var last: [NodeID: (time: Double, meters: NodeMeters)] = [:]
-    /// Of the nodes that have responded to the last poll, and to an earlier one.
+    /// The resource use of each node that has responded to both the last poll and an earlier one.
     private var uses: [NodeID: (cores: Double, residentBytes: Double, bytesPerSecond: Double)] = [:]
     private var polls: [Poll] = []
 
@@ -134,7 +134,7 @@ extension Dictionary where Value == Double {
 }
 
 extension Outcome {
-    /// `debtor offline`.
+    /// The name as lower-case words, as in `debtor offline`.
     var words: String { name.map { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.joined() }
 }
 

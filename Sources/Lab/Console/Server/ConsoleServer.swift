@@ -27,7 +27,7 @@ package struct ConsoleLimits: Sendable {
 ///     └────────────────────events──────────── ConsoleWatch ◀──────────polls──────────────┘
 /// ```
 package struct ConsoleServer: Sendable {
-    /// They protect the user: the page loads nothing from elsewhere, and no other page can use a response.
+    /// Security headers: the page loads nothing from elsewhere, and no other page can use a response.
     private static let headers: HTTPHeaders = [
         "Content-Security-Policy":
             "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'; form-action 'none'",

@@ -15,9 +15,9 @@ package struct ClearingSnapshot: Sendable {
     package var totals: [WindowID: [SettlementRow]] = [:]
     /// The largest net positions of the last closed window.
     package var nets: [NetPosition] = []
-    /// Of the largest payers.
+    /// The positions of the largest payers.
     package var positions: [PositionReply] = []
-    /// They come from outside.
+    /// The participants' names. They are untrusted input.
     package var names: [ParticipantID: String] = [:]
     /// In each currency, the direct participants that have paid most in the last closed window.
     private var payers: [UInt16: [ParticipantID]] = [:]

@@ -7,7 +7,7 @@ import SuanpanWorkspace
 
 /// Changes the map.
 extension ClusterSource {
-    /// More would not fit into the dialog.
+    /// The most moves that are listed. More would not fit into the dialog.
     private static let mostMoves = 6
 
     package nonisolated func preview(_ change: NodeChange) async throws -> [String] {

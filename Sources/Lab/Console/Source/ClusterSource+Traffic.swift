@@ -9,7 +9,7 @@ import SuanpanWorkload
 
 /// Watches payments, and sends some.
 extension ClusterSource {
-    /// So many records of each shard are read again for a page that has just opened.
+    /// How many records of each shard are read again for a page that has just opened.
     private static let recentRecords: UInt64 = 20
 
     package nonisolated func meters() async throws -> [NodeID: NodeMeters] {

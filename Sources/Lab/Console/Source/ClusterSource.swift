@@ -47,7 +47,7 @@ package actor ClusterSource: ConsoleSource {
         {
             return topology
         }
-        // Its subscription would wait for the old nodes for ever.
+        // The cluster or all its nodes were replaced. The old subscription would wait for the old nodes for ever.
         follower?.close()
         (client, follower) = (nil, nil)
         return topology

@@ -41,6 +41,6 @@ package struct NodeMeters: Sendable {
 }
 
 extension Outcome {
-    /// Whether it accepts or rejects a payment. The others are a step on the way, or concern other records.
+    /// Whether the outcome accepts or rejects a payment. Other outcomes are intermediate, or concern other records.
     var endsPayment: Bool { ![.reserved, .noted, .notReserved, .notFailed].contains(self) }
 }

@@ -18,7 +18,7 @@ package struct Benchmark: Sendable {
     package static let cases = Scenario.builtIn(in: "bench").sorted {
         standard.firstIndex(of: $0.name) ?? .max < standard.firstIndex(of: $1.name) ?? .max
     }
-    /// With less, the report warns.
+    /// The duration and the number of kills of a full measurement. With less, the report warns.
     static let fullSeconds = 20.0
     static let fullKills = 10
     /// The load while nodes change between two measurements of the capacity, as a part of the first.
@@ -66,7 +66,7 @@ package struct Benchmark: Sendable {
     }
 
     /// Measures the maximum throughput before the steps and after them. The steps run under a light load, or the data
-    /// would grow as fast as it is copied. The record is that of the last load, and its audit replays all three.
+    /// would grow as fast as it is copied. The result describes the last load, and its audit replays all three loads.
     private func compareCapacity(_ scenario: Scenario, on testbed: Testbed) async throws -> RunRecord {
         var (full, light) = (scenario, scenario)
         full.steps = []
@@ -93,7 +93,7 @@ package struct Benchmark: Sendable {
         (experiment.journal, experiment.stopsTestbed) = (isLast ? testbed.journal : nil, isLast)
         // A subscriber must miss nothing when its replica moves.
         experiment.checksBooks = scenario.changesNodes && scenario.subscribers != nil
-        // A fault that lasts until the end is a condition of the case. Its recovery is not measured.
+        // A fault that lasts until the end is a condition of the case. Its recovery time is not measured.
         experiment.heals = scenario.plannedEnd < scenario.load.seconds ?? .infinity
         // Writing the journal would take CPU time from the measurement.
         experiment.configure = { $0.journalKept = scenario.load.expectedPayments }

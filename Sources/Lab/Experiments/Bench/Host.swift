@@ -7,7 +7,7 @@ package enum Host {
         "\(processors) cores, \(memoryBytes >> 30) GiB of memory, Linux \(kernel)"
     }
 
-    /// With the name of the CPU, if the kernel knows it.
+    /// A description of this machine, with the name of the CPU, if the kernel knows it.
     package static var machine: String {
         let cpus = FileStore.read("/proc/cpuinfo") ?? ""
         let name = ["model name", "Hardware", "CPU part"].compactMap { cpus.value(after: $0) }.first

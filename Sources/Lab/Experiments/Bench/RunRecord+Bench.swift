@@ -3,7 +3,7 @@ import SuanpanReports
 import SuanpanText
 import SuanpanWorkload
 
-/// The figures of the benchmark. They follow from the record alone.
+/// The figures of the benchmark. They follow from the `RunRecord` alone.
 extension RunRecord {
     /// Divides a sum by the number of payments that were decided in the measured time.
     func perPayment(_ sum: UInt64) -> Double { load.decidedInTime == 0 ? 0 : Double(sum) / Double(load.decidedInTime) }
@@ -13,7 +13,7 @@ extension RunRecord {
         processes.filter { $0.key.hasPrefix(prefix) }.reduce(0) { $0 + $1.value[keyPath: figure] }
     }
 
-    /// From p50 to the slowest payment, in milliseconds.
+    /// The latencies from p50 to the slowest payment, in milliseconds.
     var latencies: [Double] { [load.p50Ms, load.p90Ms, load.p99Ms, load.p999Ms, load.p9999Ms, load.maxMs] }
 
     /// CPU time of the kernel's own work, and of other programs.
@@ -147,12 +147,12 @@ extension RunRecord {
 }
 
 extension [LoadInterval] {
-    /// Of the intervals in which a payment ended.
+    /// The median p99 of the intervals in which a payment ended.
     fileprivate var medianP99Ms: Double? { map(\.p99Ms).filter { $0 > 0 }.median }
 }
 
 extension Double {
-    /// With about three significant digits, which is enough for people.
+    /// The number with about three significant digits, which is enough for people.
     var short: String {
         abs(self) >= 100 ? "\(Int(rounded()))" : "\(rounded(places: abs(self) >= 10 ? 1 : abs(self) >= 1 ? 2 : 3))"
     }

@@ -23,12 +23,12 @@ package struct StorageCase: Sendable {
     /// The program of the node, to measure another version. `nil` = this one.
     package var program: String?
 
-    /// For runs and their merges, perhaps the log, and the node's own reserve.
+    /// The disk space that the case needs: for sorted runs and their merges, the log if kept, and the node's reserve.
     var diskBytes: UInt64 { UInt64(payments) * (discardsLog ? 28 : 180) + 2_000_000_000 }
 }
 
 extension Benchmark {
-    /// After an error or an interruption, the record has what was measured until then. The cluster is always removed.
+    /// After an error or an interruption, the result has what was measured until then. The cluster is always removed.
     package func run(_ storage: StorageCase) async throws -> StorageRecord {
         try requireSpace(storage.diskBytes, for: storage.name)
         var scenario = Scenario(name: storage.name)

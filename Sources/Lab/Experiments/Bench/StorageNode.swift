@@ -66,8 +66,8 @@ struct StorageNode {
         try await require("the next business day") { try await client.openDays(of: ShardID(1)).map(areRight) == true }
     }
 
-    /// Waits until the node has hardly read, written or freed anything for a second. So it has merged its runs, and has
-    /// loaded or returned its filters.
+    /// Waits until the node has hardly read, written or freed anything for a second. So it has merged its sorted runs,
+    /// and has loaded or returned its filters.
     func awaitQuiet() async throws {
         try await require("a node without work") {
             let before = try await kernelFigure("io", "rchar:") + kernelFigure("io", "wchar:")

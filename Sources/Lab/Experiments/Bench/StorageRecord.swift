@@ -10,7 +10,7 @@ package struct StorageRecord: Codable, Sendable {
         var cpuMicros: Double
         var perSecond: Double
         var diskBytes: UInt64
-        /// From `kill -9` until a payment is accepted.
+        /// The time from `kill -9` until a payment is accepted.
         var restartSeconds: Double
 
         fileprivate static let columns = [

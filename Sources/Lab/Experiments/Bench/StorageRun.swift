@@ -47,7 +47,7 @@ actor StorageRun {
         if storage.discardsLog { try await refund() } else { try await fetch(on: "a closed day") }
     }
 
-    /// Each point and each day takes a restart, so a small run has fewer.
+    /// How many points or days to measure. Each costs a restart, so a case with few payments gets fewer.
     private func restarts(atMost most: Int) -> Int { min(max(storage.payments / 200_000, 2), most) }
 
     private func note(_ name: String, _ value: Double) {
@@ -164,7 +164,7 @@ actor StorageRun {
         note("memory with these refund rows, MB", Double(try await node.use().residentBytes / 1_000_000))
     }
 
-    // MARK: - With the whole log
+    // MARK: - With the log kept
 
     private func fetch(on what: String) async throws {
         let client = try node.client()

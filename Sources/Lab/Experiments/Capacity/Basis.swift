@@ -4,7 +4,7 @@ import SuanpanText
 /// The rates on which a forecast rests. Where the run has no exact one, a cautious one takes its place, with a remark.
 struct Basis: Sendable {
     let survival: PlanRequirements.Survival
-    /// Those of the measured cluster, or more if it cannot survive the loss.
+    /// The replicas and cities of the measured cluster, or more if that cluster cannot survive the loss.
     private(set) var replicas: Int
     private(set) var cities: Int
     /// Payments per second that a measured node takes after the loss: as a replica of all its shards together, and as
@@ -47,7 +47,7 @@ struct Basis: Sendable {
 
     private mutating func remark(_ verdict: Verdict, _ text: String) { remarks.append((verdict, text.sentence)) }
 
-    /// Of the whole measured cluster. `nil` = not even its maximum throughput is known.
+    /// The capacity of the entire measured cluster. `nil` = not even its maximum throughput is known.
     private mutating func capacity(_ record: PlanRecord) -> Double? {
         var rate = record.search(.nothing).flatMap { lowEnd(of: $0, record) }
         if rate == nil, let half = record.references.min().map({ $0 / 2 }) {

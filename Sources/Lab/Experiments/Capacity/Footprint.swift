@@ -11,7 +11,7 @@ struct Footprint {
         var logBytes = 0.0
     }
 
-    /// With fewer replicas, files that were prepared in advance count too much.
+    /// The fewest stored copies of payments for a measurement. With fewer, preallocated files distort the result.
     private static let leastCopies = 5e7
 
     /// The payments that each node has stored: since it started, and in the whole run.
@@ -51,7 +51,7 @@ struct Footprint {
 
     // MARK: - Results
 
-    /// For each payment, on each node that keeps it. `nil` = there were too few payments.
+    /// The bytes of log per payment, on each node that keeps it. `nil` = there were too few payments.
     var logBytesPerPayment: Double? {
         let copies = samples.reduce(0) { $0 + $1.last.copies - $1.first.copies }
         guard copies >= Self.leastCopies else { return nil }

@@ -10,7 +10,7 @@ extension Forecast {
         var rows: [[String]]
     }
 
-    /// For people, the advice first and its commands last. Any other line has fewer than 80 columns.
+    /// The forecast for people: the advice first and its commands last. Any other line has fewer than 80 columns.
     package var text: String {
         let tables = sections.map { "\($0.title)\n" + Table($0.header, rows: $0.rows).text }
         let parts = [conclusion, warnings.map { "warning: \($0)" }].map { $0.map { "\($0)\n" }.joined() }

@@ -15,7 +15,7 @@ package struct Forecast: Sendable {
         /// `nil` = the run has measured nothing.
         package var buy: Offer?
         package var sizes: [Offer]
-        /// They carry out the advice for today.
+        /// The commands that carry out the advice for today.
         package var commands: [String]
     }
 

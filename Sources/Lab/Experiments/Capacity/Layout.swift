@@ -5,7 +5,8 @@ struct Layout: Sendable {
         var shards: Int
         var share: Double
 
-        /// Its share of all refunds, at most. One institution sends half of them, and a second one most of the rest.
+        /// The machine's share of all refunds, at most. One institution sends half of them, and a second one most of
+        /// the rest.
         var refunds: Double { shards == 1 ? (1 + share) / 2 : 1 }
     }
 

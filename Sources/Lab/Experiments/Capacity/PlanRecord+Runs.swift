@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanWorkload
 
-// What the experiments of a plan have shown. It follows from their records alone.
+// What the experiments of a plan have shown. It follows from their `RunRecord`s alone.
 
 extension Trial {
     package init(_ run: RunRecord, loss: Loss, _ slo: ServiceLevelObjective) {
@@ -27,7 +27,7 @@ extension Trial {
     }
 }
 
-/// Rejections are quick. Those that the mix does not intend must not make a cluster look good.
+/// Rejections are quick, so unintended rejections must not make a cluster look fast.
 extension LoadResult {
     /// The share of the payments that were served with such a rejection.
     fileprivate var unintended: Double {

@@ -19,7 +19,7 @@ package struct PlanRecord: Codable, Hashable, Sendable {
         }
     }
 
-    /// A measured cluster that goes on running.
+    /// A measured cluster that keeps running.
     package struct Running: Codable, Hashable, Sendable {
         /// What commands need to find it (`Workspace.dirOption`).
         package var flag: String
@@ -85,9 +85,9 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     package var command: String
     /// Milliseconds since 1970.
     package var started: UInt64
-    /// For people: `commit`, `machine`.
+    /// The conditions of the measurement, for people: `commit`, `machine`.
     package var conditions: [String: String] = [:]
-    /// Of the computer on which all nodes ran.
+    /// The number of cores of the computer on which all nodes ran.
     package var cores = Host.processors
     /// The cores that each node had for itself. `nil` = the nodes shared all cores. Then the others had more when one
     /// was gone, so the rates without it are too high.

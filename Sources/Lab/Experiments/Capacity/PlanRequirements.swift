@@ -13,15 +13,15 @@ package struct PlanRequirements: Codable, Hashable, Sendable {
     /// A machine that somebody can buy.
     package struct Machine: Codable, Hashable, Sendable {
         package var cores = 8.0
-        /// Of a core, as a multiple of a measured core.
+        /// The speed of a core, relative to a core of the measured machine.
         package var speed = 1.0
         package var memoryBytes = 64e9
         package var diskBytes = 2e12
-        /// Of one machine for an hour. `nil` = not said.
+        /// The price of one machine for an hour. `nil` = not given.
         package var price: Double?
         package init() {}
 
-        /// From 4 cores, 32 GB and 1 TB to 16 times as much, at prices like those of a cloud.
+        /// The default sizes: from 4 cores, 32 GB and 1 TB to 16 times as much, at prices like those of a cloud.
         static let usual = [0.5, 1, 2, 4, 8].map { (factor: Double) in
             var machine = Machine()
             machine.cores *= factor

@@ -35,7 +35,7 @@ package final class PlanRun {
     private let seconds: Double
     private let end: ContinuousClock.Instant
 
-    /// Fills in a record. After an error or an interruption, the record has what is known so far. No process, fault or
+    /// Fills in a `PlanRecord`. After an error or an interruption, it has what is known so far. No process, fault or
     /// data of the plan stays behind.
     ///
     /// - Parameters:
@@ -117,7 +117,7 @@ package final class PlanRun {
     private func search(_ loss: Trial.Loss, from start: Double) async throws {
         var search = RateSearch(slo: slo, start: start, seconds: seconds, isQuick: isShort)
         let nodes = try await stage.testbed.status().nodes.count { $0.state == .running }
-        // Also after an error: the trials until then say something.
+        // Keeps the result even after an error, because the completed trials are still informative.
         defer {
             if let found = search.result {
                 record.searches.append(PlanRecord.Search(loss: loss, nodes: nodes, found: found))
@@ -147,7 +147,7 @@ package final class PlanRun {
     /// Finds out what a single shard takes: only the largest debtor pays.
     private func measureShard(of debtor: Population.Share, _ rate: Double) async throws {
         var search = RateSearch(slo: slo, start: rate / 2, seconds: seconds / 2, isQuick: true)
-        // The other figures are about usual payments, so these trials stay out of the record.
+        // The other figures are about usual payments, so these trials stay out of the `PlanRecord`.
         try await run(&search, "only the largest debtor", debtor: debtor.participant) { _ in }
         guard let found = search.result, found.rate > 0 else { return }
         // The shard has taken its share of the first search too. Institutions still make payouts, on other shards.

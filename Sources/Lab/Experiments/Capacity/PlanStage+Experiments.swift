@@ -14,7 +14,7 @@ extension PlanStage {
         var experiment = try await experiment(at: rate, seconds: seconds, slo)
         if let debtor { experiment.configure = { $0.population.banks = [.init(participant: debtor, share: 1)] } }
         let (most, late) = (slo.mostInFlight(at: rate), 1 - slo.quantile)
-        // For so many seconds, too many payments waited. All payments of these seconds are late.
+        // Counts the seconds in which too many payments were in flight. All payments of these seconds are late.
         let crowded = { @Sendable (tenths: [LoadInterval]) in Double(tenths.count { Double($0.inFlight) > most }) / 10 }
         experiment.isWarm = { $0.isSteady || $0.count >= 20 && crowded(Array($0.suffix(10))) == 1 }
         experiment.isOver = { run in
@@ -29,7 +29,7 @@ extension PlanStage {
         var experiment = try await experiment(at: nil, seconds: seconds, nil)
         // With more in flight, authorisation requests would time out in the queues of a slow cluster.
         experiment.scenario.load.inFlight = 8_192
-        // A busy machine may decide nothing for seconds. So the load goes on until it has a rate, or is hopeless.
+        // A busy machine may decide nothing for seconds. So the load continues until it has a rate, or is hopeless.
         experiment.scenario.load.payments = 1_000
         experiment.isOver = { $0.tenths.last?.end ?? 0 > seconds + 60 }
         let load = try await run(experiment).load

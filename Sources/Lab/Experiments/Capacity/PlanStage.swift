@@ -61,7 +61,7 @@ final class PlanStage {
         }.min()
     }
 
-    /// It has no banks of its own, because those of the stage serve all trials.
+    /// The scenario of a trial. It starts no banks, because the stage's banks serve all trials.
     static func scenario(_ mix: LoadMix) -> Scenario {
         var scenario = Scenario(name: "trial")
         scenario.load.mix = mix.rawValue
@@ -171,7 +171,7 @@ final class PlanStage {
             .experiment, "shards would stop without this \(loss.rawValue): 'suanpan cluster status' shows why")
     }
 
-    /// Makes the cluster whole again.
+    /// Undoes the loss, so that the cluster has all its nodes again.
     func restore() async throws {
         loss = .nothing
         if testbed.isOwn { return try await empty() }

@@ -15,7 +15,7 @@ struct Purchase: Sendable {
     let fleet: Fleet
     /// One for each size of the requirements. If none of them is enough today, a further one follows that is.
     let offers: [Offer]
-    /// It is enough for most of the planned years, and then the cheapest.
+    /// The offer that suffices for the most planned years; among equals, the cheapest.
     let best: Offer
     /// Whether the offers have the shards of the running cluster, so that it only needs more nodes.
     let keepsCluster: Bool
@@ -29,7 +29,7 @@ struct Purchase: Sendable {
     init(_ fleet: Fleet, keepsCluster: Bool = false) {
         self.fleet = fleet
         self.keepsCluster = keepsCluster
-        // So many shards are enough to give each machine of the largest cluster its own.
+        // Tries shard counts up to one shard for each machine of the largest possible cluster.
         let counts = keepsCluster ? [fleet.record.cluster.shards] : Array(1...Limits.maximumNodes)
         let layouts = counts.map { Layout(shards: $0, debtors: fleet.record.debtors) }
         var offers = fleet.requirements.machines.map { fleet.offer($0, layouts) }
@@ -66,7 +66,7 @@ extension Fleet {
             let machines = (0...requirements.years).compactMap { year in
                 growths.firstIndex { $0 >= growth(after: year) }.map { counts[$0] }
             }
-            // Too few shards would limit the growth after the planned years for good.
+            // Too few shards would permanently limit growth after the planned years.
             let isLimiting = part(.cpu, layout, machines: mostMachines).share > 1.05 * smallest
             return (
                 offer: Offer(machine: machine, shards: layout.shards, machines: machines),

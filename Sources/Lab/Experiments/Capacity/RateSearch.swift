@@ -19,7 +19,7 @@ package struct RateSearch: Sendable {
         package enum Verdict: String, Codable, Sendable {
             /// Confirmed by further trials.
             case found
-            /// Not confirmed, because the budget or the number of trials was too small.
+            /// The rate is not confirmed, because the budget or the number of trials was too small.
             case unconfirmed
             /// The load generator was the bottleneck, or no trial failed: the rate is a lower bound of the capacity.
             case atLeast
@@ -67,7 +67,7 @@ package struct RateSearch: Sendable {
     /// The rates of all trials that passed, and of all others.
     private var passed: [Double] = []
     private var missed: [Double] = []
-    /// Those of the others at which the cluster was the bottleneck, and not the load generator.
+    /// The missed rates at which the cluster was the bottleneck, and not the load generator.
     private var failed: [Double] = []
     /// The rates that passed again in a long trial. `nil` = the search has no rate to confirm yet.
     private var confirmed: [Double]?

@@ -2,15 +2,16 @@ import SuanpanClearingModel
 
 /// What a node needs for the payments that it keeps, in bytes (docs/internals/decisions/0034-runs.md).
 enum StorageCost {
-    /// The log of a payment of the mix `clearing`. It counts where a run has stored too few to measure it.
+    /// The log bytes per payment of the mix `clearing`. Used if an experiment has stored too few payments to measure
+    /// it.
     static let usualLog = 300.0
     /// The part of all payments that are refunds, as in the mix `clearing`.
     static let refunds = 0.03
 
     /// A key in a filter, in memory and on disk. A 64th of each block is its head.
     static let filter = Double(Limits.filterBits) / 8 * 64 / 63
-    /// In the runs. A page of 4 KiB has room for 255 slots or 127 rows, and is 7/8 full. Each ordinal has a byte for
-    /// its outcome, and a payment with authorisation has two ordinals.
+    /// The bytes per id and per refund row in the sorted runs. A page of 4 KiB has room for 255 slots or 127 rows, and
+    /// is 7/8 full. Each ordinal has a byte for its outcome, and a payment with authorisation has two ordinals.
     static let id: Double = 4_096 / 255 * 8 / 7 + filter + 2
     static let refundRow: Double = 4_096 / 127 * 8 / 7 + filter
 

@@ -36,7 +36,7 @@ extension PlanRequirements.Survival {
         machinesLeft(of: replicas, cities: cities) > replicas / 2
     }
 
-    /// What makes it possible, the fewest replicas first.
+    /// The layouts that survive this loss, the fewest replicas first.
     var remedies: [(replicas: Int, cities: Int)] {
         var ways: [(replicas: Int, cities: Int)] = []
         for replicas in stride(from: 3, through: Limits.maximumReplicas, by: 2) {

@@ -9,7 +9,7 @@ extension ServiceLevelObjective {
         max(least, 100 / ((1 - quantile) * rate))
     }
 
-    /// A trial with more payments in flight has failed, and need not go on.
+    /// A trial with more payments in flight has failed, and need not continue.
     package func mostInFlight(at rate: Double) -> Double { 3 * rate * milliseconds / 1_000 }
 
     /// For people: `p99 20 ms`.

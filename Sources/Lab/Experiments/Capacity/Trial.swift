@@ -48,10 +48,10 @@ package struct Trial: Codable, Hashable, Sendable {
 
 /// The service level objective (SLO): `p99=20ms`, and how many payments may be left unserved.
 package struct ServiceLevelObjective: Codable, Hashable, Sendable {
-    /// For example 0.99.
+    /// The quantile of the latency that the objective limits, for example 0.99.
     package var quantile: Double
     package var milliseconds: Double
-    /// A part of all payments.
+    /// The share of all payments that may be left unserved.
     package var errors: Double
 
     package init(quantile: Double = 0.99, milliseconds: Double = 20, errors: Double = 0.0001) {

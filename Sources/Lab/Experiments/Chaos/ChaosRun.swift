@@ -19,7 +19,7 @@ import SuanpanWorkspace
 /// RUN/cluster/         the cluster of the run, if it has one of its own
 /// ```
 package struct ChaosRun: Sendable {
-    /// As messages and commands name it.
+    /// The run's directory, spelled as messages and suggested commands show it.
     package let directory: String
     /// After these verdicts, journal and cluster stay.
     package var keeps = Set(Verdict.allCases).subtracting([.valid])
@@ -65,7 +65,7 @@ package struct ChaosRun: Sendable {
             var record = try await experiment.run()
             record.ignoresTimes = ignoresTimes
             let verdict = try write(&record, flag: testbed.isOwn ? "" : existing.dirOption)
-            // That a run was interrupted is no reason to keep it.
+            // An interruption alone is no reason to keep the run's journal and cluster.
             let isKept = keeps.contains(record.interrupted && verdict != .failed ? .valid : verdict)
             await end(testbed, keeping: isKept)
             return record

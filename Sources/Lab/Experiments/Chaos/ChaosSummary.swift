@@ -11,7 +11,7 @@ package struct ChaosSummary: Sendable {
         package let seed: UInt64?
         package let verdict: Verdict
         let safety, service: Verdict
-        /// From 0 to 1.
+        /// The share of the offered payments that were served, from 0 to 1.
         let availability: Double?
         /// Why the run is not valid, and remarks.
         package let reasons: [String]

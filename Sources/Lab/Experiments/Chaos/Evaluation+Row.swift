@@ -53,7 +53,7 @@ extension Evaluation {
         package var silentShards: [ShardID] { shardOutages.filter { !$0.isOver }.map(\.shard) }
         /// Seconds from the fault to the next steady second. `nil` if there was none, or the fault was not injected.
         package var recoveryTime: Double? { recovery?.seconds }
-        /// The same from the end of the fault.
+        /// The recovery time, measured from the end of the fault.
         package var recoveryTimeAfterHealing: Double? { recoveryAfterHealing?.seconds }
         /// Whether payments were disturbed from the end of the fault until the load ended.
         var neverRecoversAfterHealing: Bool { recoveryAfterHealing != nil && recoveryTimeAfterHealing == nil }
@@ -61,6 +61,6 @@ extension Evaluation {
 }
 
 extension Outage {
-    /// Infinity if it has not ended.
+    /// The length of the outage; infinity if it has not ended.
     var milliseconds: Double { isOver ? (seconds * 1_000).rounded(places: 1) : .infinity }
 }

@@ -2,7 +2,7 @@ import SuanpanFaults
 import SuanpanText
 
 extension Evaluation {
-    /// Judges whether the money is right, and whether the cluster was whole again in the end. Time plays no part.
+    /// Judges whether the money is right, and whether the cluster was healthy again in the end. Time plays no part.
     enum Safety {
         static func findings(_ run: RunRecord, _ rows: [Row]) -> [Finding] {
             let errors = ledgerErrors(run) + bookErrors(run) + gatewayErrors(run) + failures(run)

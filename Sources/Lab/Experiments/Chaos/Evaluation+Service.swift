@@ -96,7 +96,7 @@ extension Evaluation {
                 }
         }
 
-        /// The limits that the scenario sets for a kind of fault. Where shards may stop for good, they do not hold.
+        /// The limits that the scenario sets for a kind of fault. Where shards may stop permanently, they do not hold.
         private func missedLimits(_ row: Row) -> [Finding] {
             guard let limit = run.scenario.limits[row.kind], row.fault.failure == nil, !run.scenario.mayStop else {
                 return []

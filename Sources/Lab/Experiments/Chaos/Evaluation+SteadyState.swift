@@ -7,7 +7,7 @@ extension Evaluation {
     struct SteadyState {
         /// The time from a fault, or from its end, to the next steady second.
         struct Recovery: Sendable {
-            /// The indices of the tenths in the record.
+            /// The indices of the intervals in `RunRecord.tenths`.
             let tenths: Range<Int>
             /// `nil` = no second was steady until the load ended.
             let seconds: Double?
@@ -41,7 +41,7 @@ extension Evaluation {
 
         func late(in tenth: Int) -> UInt64 { tenths[tenth].overdue }
 
-        /// Whether a whole steady second lies before this moment.
+        /// Whether a full steady second lies before this moment.
         func isSteady(before moment: Double) -> Bool { begins.contains { tenths[$0 + 9].end <= moment + 0.05 } }
     }
 }

@@ -6,7 +6,7 @@ import SuanpanWorkload
 /// RunRecord ──▶ rows: what each fault did ──▶ findings on safety and on service ──▶ two verdicts, and the worse one
 /// ```
 package struct Evaluation: Sendable {
-    /// One for each fault, in the order of the record.
+    /// One row for each fault, in the order of `RunRecord.faults`.
     package let rows: [Row]
 
     let run: RunRecord
@@ -23,7 +23,7 @@ package struct Evaluation: Sendable {
         serviceFindings = Service(run: run, rows: rows, steady: steady).findings
     }
 
-    /// Whether the money is right, and the cluster was whole again in the end.
+    /// Whether the money is right, and the cluster was healthy again in the end.
     package var safety: Verdict { safetyFindings.first?.verdict ?? .valid }
     /// Whether the payers were served meanwhile.
     package var service: Verdict { serviceFindings.first?.verdict ?? .valid }
@@ -33,12 +33,12 @@ package struct Evaluation: Sendable {
     var findings: [Finding] { Finding.merged(safetyFindings + serviceFindings) }
     /// Why the run is not valid, the worst first, and remarks. Each is one line.
     package var reasons: [String] { findings.map(\.sentence) }
-    /// Of all shards and the whole run, whether it belongs to a fault or not.
+    /// The longest outage of any shard during the run, whether or not it belongs to a fault.
     package var longestOutage: Outage? { run.outages.max { $0.seconds < $1.seconds } }
 }
 
 extension Evaluation {
-    /// What scripts get.
+    /// The evaluation as JSON, for scripts.
     package struct Result: Encodable, Sendable {
         struct Fault: Encodable {
             let number: Int
@@ -50,7 +50,7 @@ extension Evaluation {
         }
 
         let verdict, safety, service: Verdict
-        /// From 0 to 1.
+        /// The share of the offered payments that were served, from 0 to 1.
         let availability: Double?
         let unserved: [Availability.Cause: UInt64]
         let p99Ms, longestOutageMs: Double

@@ -63,7 +63,7 @@ extension ReportPage {
             "Clocks of several machines. All nodes read the same clock, apart from the clock faults of this run.",
             "The capacity of separate machines. When a node was down, the others had its share of the CPU.",
         ]
-        // The others are about one machine.
+        // The last three gaps apply only if all nodes run on one machine.
         if run.confirmation != nil { gaps.removeLast(3) }
         if !missing.isEmpty {
             gaps.append("Faults of these kinds: \(missing.map(\.rawValue).joined(separator: ", ")).")

@@ -21,7 +21,8 @@ extension ReportPage {
         return facts
     }
 
-    /// From a second before the fault until four seconds after it, or a second after its last outage.
+    /// Charts the outages from a second before the fault until four seconds after it, or a second after its last
+    /// outage.
     private static func outageChart(_ row: Evaluation.Row, _ run: RunRecord, room: Int) -> Markup {
         let (fault, last) = (row.fault, row.shardOutages.map(\.end).max() ?? 0)
         let (begin, end) = (max(fault.begin - 1, 0), min(max(fault.begin + 4, last + 1), length(of: run)))

@@ -120,7 +120,7 @@ package struct GatewayCheck: Codable, Hashable, Sendable {
         return texts
     }
 
-    /// For people, a line each.
+    /// The results of the check, as lines for people.
     var lines: [String] {
         let counts = outcomes.sorted { $0.key < $1.key }.map { "\($0.value.grouped) \($0.key)" }
         let result = violations.isEmpty ? "each id paid once, events equal statements" : "not correct"

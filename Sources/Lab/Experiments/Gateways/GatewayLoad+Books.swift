@@ -75,7 +75,8 @@ extension Workspace {
 }
 
 extension UnsafeRawBufferPointer {
-    /// It is quick on the zeros of a preallocated log, of which each node has hundreds of megabytes.
+    /// Searches the bytes for a text. The search is quick on the zeros of a preallocated log, of which each node has
+    /// hundreds of megabytes.
     fileprivate func contains(text: String) -> Bool {
         let wanted = Array(text.utf8)
         guard let start = baseAddress else { return false }

@@ -50,7 +50,7 @@ actor GatewayLoad {
     var books = GatewayBooks()
     var orders: [Order] = []
     var isSending = true
-    /// Of all gateway processes that have run.
+    /// The ids of all gateway processes that have run.
     var pids: Set<Int32> = []
     private(set) var senders: Task<Void, any Error>?
     private var watchers: [Task<Void, any Error>] = []
@@ -198,7 +198,7 @@ actor GatewayLoad {
 
     /// A request may come twice, and gets the same response.
     private func respond(to payment: Payment, at gateway: Int) async throws {
-        // So each fault finds some payments reserved.
+        // Delays the response, so that some payments are reserved whenever a fault begins.
         try await Task.sleep(for: .milliseconds(200))
         let isDeclined = payment.amount?.hasSuffix("5") == true
         let body = isDeclined ? #"{"approved":false,"reason":"accountBlocked"}"# : #"{"approved":true}"#

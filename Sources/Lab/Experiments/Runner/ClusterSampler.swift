@@ -17,7 +17,7 @@ final class ClusterSampler: Sendable {
         var last: Sample
         var nodes = RunSpans<NodeID>()
         var leaders = RunSpans<ShardID>()
-        /// Their machines have no power.
+        /// The nodes whose machines a fault has powered off.
         var poweredOff: Set<NodeID> = []
     }
 

@@ -14,9 +14,9 @@ package struct Confirmation: Codable, Hashable, Sendable {
     private static let batch = 256
 
     package var accepted: UInt64 = 0
-    /// Those that the cluster does not know as accepted any more.
+    /// The accepted payments that the cluster no longer reports as accepted.
     package var missing: UInt64 = 0
-    /// Those for which no query had a reply.
+    /// The accepted payments for which no query got a reply.
     package var unchecked: UInt64 = 0
 
     package init() {}

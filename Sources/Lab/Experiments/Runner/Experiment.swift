@@ -20,7 +20,7 @@ package struct Experiment: Sendable {
         case over(RunRecord.Fault)
         case missed(RunRecord.Fault)
 
-        /// For people, below `LoadInterval.heading`.
+        /// A line of progress, to print below `LoadInterval.heading`.
         package var text: String {
             func line(_ fault: RunRecord.Fault, at time: Double?, _ text: String) -> String {
                 "    \(Int(time ?? fault.begin)) s: fault \(fault.number) \(text)"
@@ -51,11 +51,11 @@ package struct Experiment: Sendable {
     /// Whether the record has `books`, and the audit covers the notifications. It needs a cluster of its own, and costs
     /// the subscribers some time.
     package var checksBooks = false
-    /// Has the last word on the load.
+    /// Changes the load's configuration after all other settings are applied.
     package var configure: @Sendable (inout LoadConfiguration) -> Void = { _ in }
     /// Looks at the tenths of the warm-up, and ends it early.
     package var isWarm: @Sendable ([LoadInterval]) -> Bool = { _ in false }
-    /// Looks at the record so far, ten times a second, and ends the load. The record has its tenths and its faults.
+    /// Called ten times a second with the `RunRecord` so far, which has its tenths and faults. `true` ends the load.
     package var isOver: (@Sendable (RunRecord) -> Bool)?
     /// The run waits for this, so it should be quick. An error ends the run.
     package var progress: @Sendable (Progress) async throws -> Void = { _ in }

@@ -11,13 +11,13 @@ import SuanpanWorkspace
 struct InjectedFault {
     let active: ActiveFault
     var record: RunRecord.Fault
-    /// What it has broken has caught up, or had no more time for it.
+    /// Whether everything that the fault has broken has caught up, or has run out of time to do so.
     var isOver = false
     /// The last window that the fault has kept from being settled.
     var heldWindow = WindowID.zero
     /// The most that the counters of its nodes have grown, by what they count.
     private var counted: [String: UInt64] = [:]
-    /// Its nodes and processes just before the fault.
+    /// The state of the nodes and processes just before the fault.
     private let before: [ClusterStatus.Node]
     private let processes: [ChildStatus]
 

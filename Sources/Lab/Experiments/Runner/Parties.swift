@@ -9,7 +9,7 @@ import SuanpanWire
 import SuanpanWorkload
 import SuanpanWorkspace
 
-/// Those who use the cluster beside the load: banks, the settlement agent, and subscribers. Banks and agent have
+/// The parties that use the cluster beside the load: banks, the settlement agent, and subscribers. Banks and agent have
 /// processes of their own, so that their CPU time stands apart, and so that they can fail.
 final class Parties {
     let feeds = FeedMeter()

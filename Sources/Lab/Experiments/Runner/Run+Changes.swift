@@ -3,7 +3,7 @@ import SuanpanClient
 import SuanpanText
 import SuanpanWorkspace
 
-/// The life of a step that adds, decommissions or rebalances nodes.
+/// The life cycle of a step that adds, decommissions or rebalances nodes.
 extension Run {
     /// How many seconds moves may make no progress.
     private static let stall = 2 * timeout

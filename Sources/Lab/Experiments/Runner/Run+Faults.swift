@@ -7,7 +7,7 @@ import SuanpanGrowth
 import SuanpanSupervisor
 import SuanpanText
 
-/// The life of a fault: it begins, it ends, and it is over when what it has broken has caught up.
+/// The life cycle of a fault: it begins, it ends, and it is over when what it has broken has caught up.
 extension Run {
     func begin(_ step: Scenario.Step) async throws {
         endBaseline()
@@ -71,7 +71,8 @@ extension Run {
         guard !open.isEmpty else { return }
         for position in open { await collectEvidence(position) }
         do {
-            // After an interruption, a cluster of the run's own only stops. That ends its faults, and starts no node.
+            // After an interruption, a cluster made for this run is stopped instead of healed. Stopping ends its faults
+            // without starting any node.
             if !record.interrupted || !testbed.isOwn { try await supervisor.heal() }
             for position in open { noteEnd(position) }
         } catch {

@@ -7,7 +7,7 @@ import SuanpanWorkspace
 
 /// The end of a run.
 extension Run {
-    /// The record with its tenths, its outages and its faults.
+    /// The `RunRecord` so far, with its tenths, its outages and its faults.
     var recordSoFar: RunRecord {
         var run = record
         run.tenths = load.tenths

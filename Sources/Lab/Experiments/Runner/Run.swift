@@ -99,7 +99,7 @@ final class Run {
             await sampler.run(every: .milliseconds(isQuiet ? 1_000 : 100), testbed, clock)
         }
         defer { sampling.cancel() }
-        // If it fails, the restore says what the backup lacks.
+        // If the backup fails, the restore says what the backup lacks.
         if scenario.hasBackup { try FileStore.removeAll(testbed.backup) }
         let service = scenario.hasBackup ? BackupService(testbed.workspace, target: testbed.backup) : nil
         let backup = Task { try await service?.run { _ in } }
@@ -143,7 +143,8 @@ final class Run {
         return clock.now >= wanted.seconds ?? 0 && load.accepted >= wanted.payments ?? 0
     }
 
-    /// From now on, payments are late that take longer than 20 ms, and twice as long as the slow ones until now.
+    /// Ends the baseline. From now on, a payment is late if it exceeds the experiment's limit: by default twice the
+    /// baseline's median p99, and at least 20 ms.
     func endBaseline() {
         guard !hasBaseline else { return }
         hasBaseline = true

@@ -39,7 +39,7 @@ struct RunMeter {
         }
     }
 
-    /// For a node on another machine. If it has used less than before, it has started again.
+    /// Notes the resource use of a node on another machine. Counters that have fallen mean that it has restarted.
     private mutating func read(_ node: NodeID, _ use: ProcessUse) {
         let name = Child.node(node).name
         guard let earlier = readings.lastIndex(where: { $0.name == name }),

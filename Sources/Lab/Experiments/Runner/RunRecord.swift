@@ -24,17 +24,17 @@ package struct RunRecord: Codable, Sendable {
         /// The number of the step in the scenario.
         package var number: Int
         package var kind: SuanpanFaults.Fault.Kind
-        /// For people, with the nodes that were meant at the moment: `kill of node 3, which led 4`.
+        /// The fault for people, with its target resolved to nodes: `kill of node 3, which led 4`.
         package var text: String
-        /// How it was injected: `signal`, `link gate`, `disk gate` …
+        /// How the fault was injected: `signal`, `link gate`, `disk gate` …
         package var mechanism: String
         package var nodes: [NodeID]
         package var begin: Double
-        /// When it was healed, or when its moves had ended; `nil` = never.
+        /// When the fault was healed, or when its moves had ended; `nil` = never.
         package var end: Double?
         /// When the nodes had caught up after that; `nil` = never.
         package var caughtUp: Double?
-        /// Why it was not injected; `nil` = it was.
+        /// Why the fault was not injected; `nil` = it was.
         package var failure: String?
         /// What shows that the fault was there: `node 3: process gone`, `1204 bytes delayed` …
         package var evidence: [String] = []
@@ -66,7 +66,7 @@ package struct RunRecord: Codable, Sendable {
     /// A sample of the stored payments, sent again after the last fault.
     package struct Repeats: Codable, Hashable, Sendable {
         package var sent: Int
-        /// Those that got their first decision again.
+        /// How many of the repeated payments got their original decision again.
         package var same: Int
         package init(sent: Int, same: Int) {
             self.sent = sent
@@ -139,7 +139,7 @@ package struct RunRecord: Codable, Sendable {
 
     // MARK: - What ran, and where
 
-    /// With the nodes that were hit, instead of targets such as `leader:busiest`.
+    /// The scenario with the nodes that were hit, instead of targets such as `leader:busiest`.
     package var scenario: Scenario
     /// The command that repeats the run.
     package var command = ""
@@ -147,10 +147,10 @@ package struct RunRecord: Codable, Sendable {
     package var started: UInt64 = 0
     /// What the scenario does not say: `machine`, `file system`, `commit`.
     package var conditions: [String: String] = [:]
-    /// Also those that came or went during the run.
+    /// All nodes, including any that joined or left during the run.
     package var nodes: [Node]
     package var shards: Int
-    /// Whether outages, latency and recovery may take any time (`--unlimited`).
+    /// Whether outages, latency and recovery time have no limits (`--unlimited`).
     package var ignoresTimes = false
 
     // MARK: - Over time
@@ -164,7 +164,7 @@ package struct RunRecord: Codable, Sendable {
     package var faults: [Fault] = []
     package var nodeSpans: [Span<NodeID>] = []
     package var leaderSpans: [Span<ShardID>] = []
-    /// Of all shards, in the order of time, without the short waits that the baseline has too.
+    /// The outages of all shards, in the order of time, without the short waits that the baseline has too.
     package var outages: [Outage] = []
     /// An outage of fewer seconds may have been left out.
     package var outageResolution = doubtfulWaits.lowerBound
@@ -200,9 +200,9 @@ package struct RunRecord: Codable, Sendable {
     package var books: BookCheck?
     package var repeats: Repeats?
     package var before: Before?
-    /// From a start of all nodes after the run until every shard had a leader.
+    /// The time from a start of all nodes after the run until every shard had a leader.
     package var restartSeconds: Double?
-    /// What was wrong in the end, if a shard took no payments, or a node did not come back. `nil` = all went on.
+    /// What was wrong in the end, if a shard took no payments, or a node did not come back. `nil` = no problem.
     package var lastingOutage: String?
     /// What else has gone wrong. Each of them fails the run.
     package var failures: [String] = []

@@ -14,7 +14,7 @@ package struct RunTimeline: Sendable {
     }
 
     private enum State: Hashable {
-        /// It begins at this time at the earliest.
+        /// The step begins at this time at the earliest.
         case waits(until: Double)
         case lasts(since: Double)
         case ended
@@ -51,7 +51,7 @@ package struct RunTimeline: Sendable {
         return all.filter { $0.time <= now }.min { $0.time < $1.time }
     }
 
-    /// `nil` = nobody knows it yet.
+    /// When a step begins; `nil` = not known yet.
     private func beginning(of step: Scenario.Step) -> Double? {
         switch step.begins {
         case .at(let time): return time

@@ -8,17 +8,17 @@ import SuanpanText
 import SuanpanWorkspace
 import Synchronization
 
-/// A step that adds, decommissions or rebalances nodes, or that recovers from a loss. It has a task of its own, so
-/// faults go on meanwhile.
+/// A step that adds, decommissions or rebalances nodes, or performs a disaster recovery. It has its own task, so that
+/// faults can begin and end meanwhile.
 struct RunningChange {
     /// What the task has seen.
     struct State {
-        /// The nodes that it adds. `nil` = the cluster has not taken the change yet.
+        /// The nodes that the step adds. `nil` = the cluster has not taken the change yet.
         var added: [TopologyNode]?
         var progress: GrowthProgress?
-        /// When the moves last came further.
+        /// When the moves last made progress.
         var advanced = Clocks.monotonic()
-        /// When it ended, with the number of replicas that have moved.
+        /// When the step ended, with the number of replicas that have moved.
         var end: (moment: MonotonicTime, moved: Result<Int, any Error>)?
     }
 
@@ -27,7 +27,7 @@ struct RunningChange {
     }
 
     var record: RunRecord.Fault
-    /// It has ended, has failed, or was given up.
+    /// Whether the step has ended, has failed, or was given up.
     var isOver = false
     private let shared = Shared()
     private let task: Task<Void, Never>
@@ -100,7 +100,7 @@ struct RunningChange {
 
     var state: State { shared.state.withLock { $0 } }
 
-    /// Ends the wait. The cluster goes on with the moves.
+    /// Ends the wait. The cluster continues the moves.
     func cancel() async {
         task.cancel()
         await task.value

@@ -16,7 +16,7 @@ package struct Testbed: Sendable {
     package static let participants = 3_000
 
     package let supervisor: SupervisorClient
-    /// As it was at the start. The workspace knows the nodes and placements after a step has changed them.
+    /// The topology at the start. The workspace knows the nodes and placements after a step has changed them.
     package let topology: ClusterTopology
     /// Runs the supervisor until it is cancelled. `nil` if the cluster ran already.
     private let owner: Task<Void, any Error>?
@@ -28,7 +28,7 @@ package struct Testbed: Sendable {
     package var journal: String { "\(workspace.root)/journal.jsonl" }
     /// The same for the journal of its subscribers.
     package var notifications: String { "\(workspace.root)/notifications.jsonl" }
-    /// The same for a backup.
+    /// The folder of a run's backup.
     var backup: String { "\(workspace.root)/chaos-backup" }
     package var isOwn: Bool { owner != nil }
 

@@ -31,14 +31,14 @@ package struct ActiveFault: Codable, Hashable, Sendable {
     /// The names of the children that must run again when the fault is over.
     package var holds: [String] = []
     package var parts: [Part] = []
-    /// The bank that it stops, if it stops only one.
+    /// The bank that the fault stops, if it stops only one.
     var bank: ParticipantID?
     var stopsCentralBank = false
 
     /// The banks that the process of all banks leaves out.
     var banks: [ParticipantID] { action == nil ? bank.map { [$0] } ?? [] : [] }
 
-    /// How it is injected.
+    /// How the fault is injected.
     package var way: String {
         switch kind.part {
         case .process: kind == .restart ? "restart" : "signal"

@@ -32,13 +32,13 @@ package struct GrowthPlan: Sendable {
     /// The nodes that the plan adds.
     package var added: [TopologyNode] { if case .add(let nodes, _) = edit { nodes } else { [] } }
 
-    /// Those of them that the supervisor starts.
+    /// The added nodes that the supervisor starts, because they were given no address.
     var started: [TopologyNode] {
         guard case .add(let wanted, _) = change else { return [] }
         return zip(wanted, added).filter { $0.0.address == nil }.map(\.1)
     }
 
-    /// Whether the change has had its whole effect.
+    /// Whether the change has had its full effect.
     ///
     /// - Throws: if somebody else has undone it.
     func isFinished(in census: Census) throws(Failure) -> Bool {
@@ -85,10 +85,10 @@ package struct GrowthProgress: Codable, Hashable, Sendable {
     private static let secondsOfMove = 2.0
     private static let bytesPerSecond = Double(Limits.copyBytesPerSecond)
 
-    /// Those under way, and those that have not begun.
+    /// The number of moves that are under way or have not begun.
     package var movesLeft: Int
     package var bytesLeft: UInt64
-    /// From 0 to 1, of what was left when the watch began.
+    /// The completed share, from 0 to 1, of the work that was left when the watch began.
     package var share: Double
     /// An estimate; `nil` while something blocks the moves.
     @OrNull package var secondsLeft: Int?

@@ -72,7 +72,7 @@ package struct MapEditor: Sendable {
             edit = .add(try workspace.complete(wanted, in: map, ports: ports), rebalance: rebalance)
         case .decommission(let nodes):
             edit = .decommission(nodes)
-            // Of the nodes of an interrupted command, some may be gone by now.
+            // When an interrupted command is repeated, some of its nodes may already have left the map.
             let left = nodes.filter { map.topology.node($0) != nil || map.incarnation(of: $0) == .zero }
             if left.allSatisfy(map.leaving.contains) { return plan(edit) }
         case .keep(let nodes): edit = .keep(nodes)
@@ -130,7 +130,7 @@ package struct MapEditor: Sendable {
             for node in plan.added { try await requireEmpty(node, isStarting: plan.started.contains(node)) }
             try await send(plan)
         } catch {
-            // The map may still get the nodes.
+            // After a timeout, the edit may still add the nodes to the map.
             if (error as? Failure)?.code == .timeout { throw error }
             for (node, hadCertificate) in made {
                 try? await admin.processes?.retire(node)
@@ -189,7 +189,7 @@ package struct MapEditor: Sendable {
 
     // MARK: - Progress
 
-    /// Waits until a change has had its whole effect: new nodes have joined, replicas have moved, and the supervisor has
+    /// Waits until a change has had its full effect: new nodes have joined, replicas have moved, and the supervisor has
     /// stopped dropped nodes. It also waits while the directory is unavailable. A cancellation ends only the wait.
     ///
     /// - Parameter report: is called about four times a second.

@@ -143,7 +143,7 @@ extension ClusterTopology {
         return Site(city: city, dataCentre: new.dataCentre ?? "\(city)-A")
     }
 
-    /// The next 127.77.SITE.NODE. If the nodes have other addresses, that of the first one.
+    /// The next address of the form 127.77.SITE.NODE, or the first node's address if the nodes do not use that form.
     fileprivate func localAddress(in site: Site) -> String {
         let places = nodes.compactMap { node -> (site: Site, number: Int, host: Int)? in
             guard let parts = node.address.wholeMatch(of: #/127\.77\.([0-9]+)\.([0-9]+)/#), let number = Int(parts.1),

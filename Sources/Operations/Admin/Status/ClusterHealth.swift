@@ -176,7 +176,7 @@ extension ClusterStatus {
 
     /// One line for each kind of blocker.
     private var blockerReasons: [String] {
-        // If one shard is unavailable, all others wait for its credits. That says nothing new.
+        // If one shard is unavailable, all others wait for its credits. Such consequences are not reported.
         let hasCause = !leaderless.isEmpty || !blockedShards.isEmpty || stoppedCredits != nil
         let consequences: [Blocker.Kind] = hasCause ? [.creditsDelayed, .windowNotClosing] : []
         return (blockers ?? []).filter { !consequences.contains($0.reason.kind) }.map { blocked in

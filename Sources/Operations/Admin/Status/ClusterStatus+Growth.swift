@@ -22,14 +22,14 @@ extension ClusterStatus {
             package var share: Double
         }
 
-        /// Those that are under way.
+        /// The moves that are under way.
         package var moves: [Move]
         /// The nodes that are being decommissioned.
         package var leaving: [NodeID]
         /// The nodes that nobody has heard for `deadAfter`.
         package var dead: [NodeID]
         package var isRebalancing: Bool
-        /// Also of the moves that have not begun.
+        /// The progress of all moves, including moves that have not begun.
         package var progress: GrowthProgress
 
         /// `nil` if nothing moves or waits, and no node is dead.
@@ -46,7 +46,7 @@ extension ClusterStatus {
             progress = GrowthProgress(census)
         }
 
-        /// For the table of `cluster status`.
+        /// The rows for the table of `cluster status`.
         var rows: [[String]] {
             var rows = [("leaving", leaving), ("dead", dead)].filter { !$0.1.isEmpty }
                 .map { [$0.0, $0.1.named] }

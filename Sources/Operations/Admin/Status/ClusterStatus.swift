@@ -41,12 +41,12 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         /// Why the other nodes refuse this node's certificate, and the command that makes a new one. `nil` = they
         /// accept it, or the node is in sync in all its shards.
         package var certificate: NodeStatus.NotVoting?
-        /// The shards in which its replica is not whole: it lacks runs, has found them damaged, or lacks old entries
-        /// that another replica has. `nil` = none.
+        /// The shards whose replica on this node is incomplete: its sorted runs are missing or damaged, or it lacks old
+        /// entries that another replica has. `nil` = none.
         package var lacksRuns: [ShardID]?
         /// The shards in which its replica has not applied what the leader has committed. `nil` = none.
         package var catchingUp: [ShardID]?
-        /// Why it has sent no status, if its state does not say it.
+        /// Why the node has sent no status, if its state does not say it.
         package var why: String?
     }
 
@@ -66,7 +66,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         /// The nodes with a replica, according to the leader. Without a leader, according to the voter that has
         /// committed most, or else to the topology. While a replica moves, the old one counts until the new one votes.
         package var replicas: [NodeID]
-        /// The nodes that are still to get a replica, if the group has too few, as after a recovery; otherwise `nil`.
+        /// The nodes that are still to get a replica, if the group has too few, as after a disaster recovery; otherwise
+        /// `nil`.
         package var absent: [NodeID]?
         /// The version of the directory that the leader of this group has applied.
         package var directoryVersion: UInt64
@@ -93,7 +94,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
 
     /// The process that simulates the banks.
     package struct Banks: Codable, Hashable, Sendable {
-        /// `nil` if it has ended.
+        /// `nil` if the process has ended.
         @OrNull package var pid: Int32?
         /// How many participants it authorises payments for: 0 if it has ended, and `nil` if it has just started.
         @OrNull package var authorising: Int?
@@ -109,9 +110,9 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     /// A gateway of the supervisor.
     package struct Gateway: Codable, Hashable, Sendable {
         package var number: Int
-        /// `nil` if it has ended.
+        /// `nil` if the process has ended.
         @OrNull package var pid: Int32?
-        /// `nil` unless it listens.
+        /// The gateway's address; `nil` unless it listens.
         @OrNull package var address: String?
         package var admin: String
 
@@ -259,7 +260,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         // A leader that was paused still believes that it leads. So only a leader in the highest term counts.
         let leader = views.filter { $0.shard.isLeader }.max { $0.shard.term < $1.shard.term }
         let term = views.map(\.shard.term).max() ?? 0
-        // The map may already want other nodes than those that the quorum needs.
+        // Uses the members that the most advanced voter reports: the map may already want different nodes.
         let best = views.map(\.shard).filter { $0.role != "learner" }.max { $0.commit < $1.commit }?.replicas ?? []
         let isAsWanted = best.isEmpty || Set(best.map { NodeID($0.node) }) == Set(placement.nodes)
         let members = leader?.shard.replicas ?? (isAsWanted ? nil : best)
@@ -313,8 +314,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         return own.filter(((node.catchingUp ?? []) + fetchingRuns(node)).contains)
     }
 
-    /// The shards of which a node lacks runs, while another running node is whole. If none is, waiting may not help,
-    /// and the leader reports a blocker.
+    /// The shards for which a node lacks sorted runs while another running node has a complete replica. Without a
+    /// complete replica, waiting may not help, and the leader reports a blocker.
     func fetchingRuns(_ node: Node) -> [ShardID] {
         shards.filter { node.lacksRuns?.contains($0.id) == true && !wholeReplicas(of: $0).isEmpty }.map(\.id)
     }
@@ -347,7 +348,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
 }
 
 extension NodeError {
-    /// What it says about a node whose process nobody can see.
+    /// What the error says about a node whose process nobody can see.
     fileprivate var state: ClusterStatus.NodeState {
         switch self {
         case .unreachable, .lost: .stopped

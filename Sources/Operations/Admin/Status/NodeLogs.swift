@@ -61,7 +61,7 @@ package struct NodeLogs {
 private struct LogFile {
     struct Line {
         var label: String
-        /// As it stands in the log, for example `2026-11-23T12:00:00.123Z`.
+        /// The timestamp as written in the log, for example `2026-11-23T12:00:00.123Z`.
         var time: String
         var text: String
         /// `nil` for a line that is no log event.

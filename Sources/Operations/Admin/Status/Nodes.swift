@@ -21,7 +21,7 @@ package struct Nodes: Sendable {
     /// `nil` = no node has sent its map yet.
     private var map: ClusterMap?
 
-    /// - Parameter topology: that of the workspace, which saves reading it again.
+    /// - Parameter topology: the workspace's topology, if the caller has already read it.
     package init(of workspace: Workspace, _ topology: ClusterTopology? = nil) throws(Failure) {
         self.workspace = workspace
         if let topology { self.topology = topology } else { self.topology = try workspace.topology() }
@@ -128,6 +128,6 @@ package struct Nodes: Sendable {
 }
 
 extension Nodes.Replies<NodeStatus> {
-    /// Of the nodes that have responded, in the order of their ids.
+    /// The statuses of the nodes that have responded, in the order of their ids.
     var reports: [NodeStatus] { values.compactMap { try? $0.get() }.sorted { $0.node < $1.node } }
 }

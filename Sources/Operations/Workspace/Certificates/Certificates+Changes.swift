@@ -16,7 +16,7 @@ extension Certificates {
         package let holders: [CertificateHolder]
         package let stored: StoredCertificate
 
-        /// Whether somebody uses it in this cluster, unlike an authority or a stranger's file.
+        /// Whether somebody uses the certificate in this cluster, unlike an authority or a stranger's file.
         var isHeld: Bool {
             !holders.isEmpty || name == Certificates.gatewayServer || name.hasPrefix(Certificates.issuerPrefix)
         }
@@ -52,7 +52,7 @@ extension Certificates {
             "its certificate is \(stored.status.rawValue)", do: "suanpan cluster certificates renew \(name)")
     }
 
-    /// So `node-2` comes before `node-10`.
+    /// A sort key that compares numbers by value, so that `node-2` comes before `node-10`.
     private static func order(_ name: String) -> (String, Int, String) {
         let parts = name.split(separator: "-", maxSplits: 1)
         return (parts.first.map(String.init) ?? "", parts.last.flatMap { Int($0) } ?? 0, name)

@@ -27,7 +27,7 @@ package struct Certificates: Hashable, Sendable {
     package var revoked: String { certificate("revoked") }
     /// Whether the key of the authority is here.
     package var canIssue: Bool { FileStore.exists(key("ca")) }
-    /// Only its holder changes certificates, or `gateway.yaml`.
+    /// The file that a process must lock before it changes certificates or `gateway.yaml`.
     package var lockFile: String { "\(directory)/lock" }
     package static func name(of node: NodeID) -> String { "node-\(node)" }
     package static func name(of participant: ParticipantID) -> String { "participant-\(participant)" }
@@ -163,6 +163,6 @@ extension Certificates {
         do { return try work() } catch { throw error as? Failure ?? Failure(.certificate, "\(subject()): \(error)") }
     }
 
-    /// From now on.
+    /// The validity of a new certificate: `validDays` from now.
     static var validity: CertificateValidity { CertificateValidity(from: Clocks.wall(), days: validDays) }
 }

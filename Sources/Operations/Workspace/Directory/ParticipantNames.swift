@@ -12,10 +12,10 @@ package struct ParticipantNames: Sendable {
 
     package subscript(id: ParticipantID) -> ParticipantProfile? { profiles[id] }
 
-    /// For a column next to the ids: `-` if the name is unknown.
+    /// The name for a column next to the ids: `-` if the name is unknown.
     package func name(_ id: ParticipantID) -> String { profiles[id]?.name ?? "-" }
 
-    /// For a sentence: `17 (Corner Bank)`, or `17` if the name is unknown.
+    /// The participant for a sentence: `17 (Corner Bank)`, or `17` if the name is unknown.
     package func label(_ id: ParticipantID) -> String { "\(id)" + (profiles[id].map { " (\($0.name))" } ?? "") }
 
     /// The id, if the text is a plain number. Such a text is never a name, so it needs no directory.

@@ -2,18 +2,20 @@ import SuanpanClearingModel
 import SuanpanFX
 import SuanpanWire
 
-/// Those who pay from abroad in a new cluster with gateways. Their ids follow those of the two gateway banks.
+/// The participants that pay from abroad in a new cluster with gateways. Their ids follow those of the two gateway
+/// banks.
 package struct ForeignParticipants: Codable, Hashable, Sendable {
     /// The wallet's currency: the euro.
     package static let currency: UInt16 = 978
     /// A shop whose acquirer is the second gateway bank. So it can refund over HTTPS.
     package static let merchant = MerchantID(5_005)
 
-    /// It pays in euros, and uses the gateways.
+    /// The foreign wallet. It pays in euros, and uses the gateways.
     package let wallet: ParticipantID
     /// The FX provider's participants: one gets the wallet's euros, and one pays yuan.
     package let foreignProvider, domesticProvider: ParticipantID
-    /// It pays in yuan. The 16 institutions and the two gateway banks may debit it, always with authorisation.
+    /// The card network pays in yuan. The 16 institutions and the two gateway banks may debit it, always with
+    /// authorisation.
     package let cardNetwork: ParticipantID
 
     package var ids: [ParticipantID] { [wallet, foreignProvider, domesticProvider, cardNetwork] }
@@ -35,7 +37,7 @@ package struct ForeignParticipants: Codable, Hashable, Sendable {
     /// CNY 35,000.00, for wallets and cards.
     private static let largestPayment: UInt64 = 3_500_000
 
-    /// What the directory gets for them.
+    /// The directory changes that admit these participants.
     package func changes(gatewayBanks: [ParticipantID], caps: Population.Caps) -> [DirectoryChange] {
         let rows: [(ParticipantKind, UInt16, name: String, bic: String)] = [
             (.paymentInstitution, Self.currency, "Europa Wallet", "EWALDEF0"),

@@ -6,9 +6,9 @@ import SuanpanText
 
 /// What a running gateway says about itself. Commands find it there, whoever has started the gateway.
 package struct RunningGateway: Codable, Sendable {
-    /// As in `https://localhost:7400`.
+    /// The gateway's URL, as in `https://localhost:7400`.
     package let address: String
-    /// Those for which it acts now.
+    /// The participants for which the gateway currently acts.
     package let participants: [GatewayFile.Participant]
 
     package init(address: String, participants: [GatewayFile.Participant]) {

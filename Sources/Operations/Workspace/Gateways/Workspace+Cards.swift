@@ -6,7 +6,8 @@ import SuanpanTLS
 
 /// The card link and the simulated issuer of a local cluster.
 extension Workspace {
-    /// They have the ports of the first gateway, on this address. So a cluster needs no more ports for them.
+    /// The address of the card link and the issuer. They reuse the first gateway's port numbers on it, so that a
+    /// cluster needs no extra ports.
     package static let cardHost = "127.0.0.2"
 
     package func cardFile(of network: ParticipantID) -> String { "\(gatewayDirectory)/card-link-\(network).sqlite" }

@@ -9,7 +9,7 @@ import Synchronization
 /// `gateway.yaml`, and the data of the gateways.
 extension Workspace {
     package var gatewayPath: String { "\(root)/gateway.yaml" }
-    /// It has personal data, so only its owner may open it.
+    /// The gateways' folder. It has personal data, so only its owner may open it.
     package var gatewayDirectory: String { "\(root)/gateway" }
     /// All gateways of this machine share it, unless they use PostgreSQL.
     package var messageDirectory: String { "\(gatewayDirectory)/messages" }
@@ -45,7 +45,7 @@ extension Workspace {
     /// Where a path of `gateway.yaml` leads.
     package func path(_ path: String) -> String { path.hasPrefix("/") ? path : "\(root)/\(path)" }
 
-    /// It has no participants if the file is missing.
+    /// Reads `gateway.yaml`. A missing file counts as one without participants.
     package func gatewayFile() throws(Failure) -> GatewayFile {
         guard FileStore.exists(gatewayPath) else { return GatewayFile() }
         return try Failure.configuring { try GatewayFile(path: gatewayPath) }
