@@ -30,7 +30,7 @@ struct Fork {
     }
 
     /// Both go on for some rounds, and say what is committed.
-    func goOn(old oldRounds: Int = 10, new newRounds: Int = 10) {
+    func extendBothHistories(old oldRounds: Int = 10, new newRounds: Int = 10) {
         for _ in 0..<oldRounds { old.round() }
         old.hint(kept)
         for _ in 0..<newRounds { new.round(to: others) }

@@ -24,7 +24,7 @@ struct HistoryTests {
     func twoLostDisksThatWentOnByThemselves(seed: UInt64) {
         let fork = Fork(seed: seed)
         // The log of node 1 is the longest, and its commit hint the highest.
-        fork.goOn(old: 20, new: 8)
+        fork.extendBothHistories(old: 20, new: 8)
         let all = fork.allLines
         fork.new.journal = all
         let report = fork.new.audit()
@@ -41,7 +41,7 @@ struct HistoryTests {
     @Test func historiesThatPartLater() {
         let fork = Fork(after: 10)
         let next = fork.new.indexes[2].next
-        fork.goOn()
+        fork.extendBothHistories()
         fork.new.journal = fork.allLines
         let report = fork.new.expect(.invalid)
         #expect(
@@ -56,7 +56,7 @@ struct HistoryTests {
     /// The lonely node has the highest term, the longest log and the highest hint, and counts for nothing.
     @Test func oneNodeThatWentOnAlone() {
         let fork = Fork(kept: [0, 1], after: 5)
-        fork.goOn(old: 5, new: 20)
+        fork.extendBothHistories(old: 5, new: 20)
         let new = fork.newLines
         fork.new.journal = fork.allLines
         let report = fork.new.expect(.invalid)
@@ -82,7 +82,7 @@ struct HistoryTests {
 
     @Test func withoutAMajorityNobodyKnowsWhichHistoryCounts() {
         let fork = Fork(after: 5)
-        fork.goOn()
+        fork.extendBothHistories()
         fork.new.journal = fork.allLines
         let report = fork.new.expect(.invalid, without: [2])
         #expect(
@@ -98,7 +98,7 @@ struct HistoryTests {
 
     @Test func largerGroupsAreNamedByTheirSides() {
         let two = Fork(nodes: 5, kept: [1, 3], after: 3)
-        two.goOn()
+        two.extendBothHistories()
         let report = two.new.audit()
         #expect(
             report.problems.first?.hasPrefix(
@@ -109,9 +109,9 @@ struct HistoryTests {
 
     @Test func threeHistories() {
         let fork = Fork(nodes: 5, kept: [0], after: 3)
-        fork.goOn()
+        fork.extendBothHistories()
         let third = Fork(nodes: 5, kept: [0], after: 2)
-        third.goOn()
+        third.extendBothHistories()
         fork.new.nodes[1] = third.new.nodes[1]
         let report = fork.new.audit(journal: false)
         let line = report.problems.first ?? ""
@@ -124,7 +124,7 @@ struct HistoryTests {
 
     @Test func checkpointsOfTheOtherHistoryProveNothing() {
         let fork = Fork(after: 5)
-        fork.goOn(old: 20)
+        fork.extendBothHistories(old: 20)
         for shard in 0...3 { fork.old.checkpointEverywhere(shard, on: fork.kept) }
         fork.new.checkpointEverywhere(2, on: fork.others)
         fork.new.journal = []
@@ -138,7 +138,7 @@ struct HistoryTests {
 
     @Test func theOtherHistoryHoldsBackNoRetention() {
         let fork = Fork(after: 5)
-        fork.goOn(old: 5, new: 60)
+        fork.extendBothHistories(old: 5, new: 60)
         for _ in 0..<3 {
             for shard in 0...3 {
                 fork.new.checkpointEverywhere(shard, on: fork.others)
@@ -165,7 +165,7 @@ struct HistoryTests {
     @Test(arguments: UInt64(1)...3)
     func aClusterThatWorksWhileItIsRead(seed: UInt64) {
         let fork = Fork(seed: seed)
-        fork.goOn()
+        fork.extendBothHistories()
         let box = Box(fork)
         let report = fork.new.audit { text, _ in
             guard text.hasPrefix("node") else { return }

@@ -31,7 +31,7 @@ final class CardLinkTests {
 
     @discardableResult
     private func see(_ record: Instruction, _ outcome: Outcome) throws -> [CardLink.Output] {
-        try step(.events([FeedLine(Decision(outcome), record)]))
+        try step(.events([PaymentNotification(Decision(outcome), record)]))
     }
 
     @discardableResult
@@ -273,7 +273,11 @@ final class CardLinkTests {
         try pay(cardPayment(1, amount: 1))
         for sequence in 2...301 as ClosedRange<UInt64> {
             let payment = cardPayment(sequence, amount: 1)
-            try step(.events([FeedLine(Decision(.reserved), payment), FeedLine(Decision(.debtorTimeout), payment)]))
+            try step(
+                .events([
+                    PaymentNotification(Decision(.reserved), payment),
+                    PaymentNotification(Decision(.debtorTimeout), payment),
+                ]))
         }
         let database = try SQLite(path: "\(folder)/link.sqlite", setUp: [])
         try database.run("UPDATE rows SET record = x'00' WHERE trace = 2")

@@ -37,7 +37,7 @@ private struct CardWorld {
     private var now: UInt64 = 0
     private var events: [(time: UInt64, event: Event)] = []
     private var ledger: [TransactionID: (record: Instruction, outcome: Outcome)] = [:]
-    private var feed: [FeedLine] = []
+    private var feed: [PaymentNotification] = []
     /// How far the link has read the feed, as on its disk.
     private var cursor = 0
     private let book = MemoryBook()
@@ -105,7 +105,7 @@ private struct CardWorld {
     private mutating func decide(_ record: Instruction, _ outcome: Outcome) {
         ledger[record.id] = (record, outcome)
         // Only its sender is notified of a cancellation.
-        if outcome != .voided { feed.append(FeedLine(Decision(outcome), record)) }
+        if outcome != .voided { feed.append(PaymentNotification(Decision(outcome), record)) }
         guard outcome.isAccepted, record.refund == nil, fault(50) else { return }
         for part in 0..<2 as Range<UInt64> {
             let back = refund(2 * record.id.sequence + part, record.amount / 2, of: record)

@@ -11,7 +11,7 @@ struct TopologyTests {
         }
         return ClusterTopology(
             cluster: ClusterID(high: 1, low: 2), nodes: nodes,
-            placements: try Placement.spread(shardCount: shards, replicas: 3, nodes: nodes),
+            placements: try ShardPlacement.spread(shardCount: shards, replicas: 3, nodes: nodes),
             slots: SlotMap(shardCount: shards))
     }
 

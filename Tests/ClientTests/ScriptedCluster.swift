@@ -213,7 +213,7 @@ final class ScriptedCluster {
 
     /// Notifies the subscribers of a shard of these payments.
     func publish(_ payments: [Instruction], of shard: ShardID, next: UInt64, isExpired: Bool = false) {
-        let lines = payments.map { FeedLine(decide($0, slot: 0, shard: shard), $0) }
+        let lines = payments.map { PaymentNotification(decide($0, slot: 0, shard: shard), $0) }
         for node in nodes.indices {
             for (connection, request, subscription) in nodes[node].subscriptions where subscription.shard == shard {
                 reply(connection, at: node) { writer in
@@ -268,7 +268,7 @@ struct World {
     var completions: [Completion] = []
     var completedAt: [UInt64: MonotonicTime] = [:]
     var calls: [CallCompletion] = []
-    var received: [FeedPart] = []
+    var received: [NotificationBatch] = []
     var refusedFeeds: [Refusal] = []
     var refusedConnections: [Refusal] = []
 

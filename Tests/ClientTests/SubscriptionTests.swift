@@ -138,7 +138,7 @@ struct SubscriptionTests {
         let world = subscribed()
         let topology = world.cluster.topology
         var cursor = FeedCursor(topology, from: Subscribe.now)
-        cursor.pass(FeedPart(shard: shard, lines: [], next: Ordinal(77), isExpired: false))
+        cursor.pass(NotificationBatch(shard: shard, lines: [], next: Ordinal(77), isExpired: false))
         #expect("\(cursor)" == "\(topology.cluster):77.now")
         #expect(FeedCursor("\(cursor)") == cursor)
         for text in ["", "77.now", "\(topology.cluster)", "\(topology.cluster):1..2", "\(topology.cluster):-1"] {

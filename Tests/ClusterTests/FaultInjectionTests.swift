@@ -64,8 +64,8 @@ extension RealProcesses {
         }
         let ended = try closeTerminal([], seconds: 60)
         #expect(ended.code == 130 && ended.out.contains("ended: power-off of node 2"), "\(ended)")
-        let goesOn = try closeTerminal(["nohup"], seconds: 2)
-        #expect(goesOn.code == 0, "\(goesOn)")
+        let survived = try closeTerminal(["nohup"], seconds: 2)
+        #expect(survived.code == 0, "\(survived)")
     }
 
     @Test func nothingStaysBehindAKilledCommand() throws {

@@ -36,7 +36,7 @@ extension RealProcesses {
         let restarted = try restart.wait()
         let states = "node 1: started\nnot restarted: node 2\nto continue: suanpan cluster restart 2 "
         #expect(restarted.code == 130 && restarted.error.contains(states), "\(restarted)")
-        try goOn(cluster, after: restarted)
+        try runSuggestedCommand(cluster, after: restarted)
         try eventually("all nodes run") { try cluster.status().nodes.allSatisfy { $0.state == "running" } }
 
         let stopped = try blocking(2, of: cluster) {
@@ -48,7 +48,7 @@ extension RealProcesses {
             return try down.wait()
         }
         #expect(stopped.code == 130 && stopped.error.contains("to continue: suanpan cluster down"), "\(stopped)")
-        try goOn(cluster, after: stopped)
+        try runSuggestedCommand(cluster, after: stopped)
         try eventually("no process is left") { cluster.processes.isEmpty }
 
         try cluster.expectValidAudit()
@@ -100,7 +100,7 @@ extension RealProcesses {
     }
 
     /// Runs the command that an interrupted command has suggested.
-    private func goOn(_ cluster: LocalCluster, after interrupted: Outcome) throws {
+    private func runSuggestedCommand(_ cluster: LocalCluster, after interrupted: Outcome) throws {
         let line = interrupted.error.split(separator: "\n").first { $0.hasPrefix("to continue: suanpan ") }
         let words = try #require(line, "\(interrupted)").split(separator: " ").dropFirst(3).map(String.init)
         let outcome = try cluster.launch([LocalCluster.binary()] + words).wait()

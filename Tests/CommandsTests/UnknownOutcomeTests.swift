@@ -15,7 +15,7 @@ struct UnknownOutcomeTests {
         try deposit(500)
         let failure = #expect(throws: Failure.self) { try deposit(500) }
         #expect(failure?.code == .outcomeUnknown && failure?.exitCode == 2)
-        #expect(bank.money(of: owner.id) == 500)
+        #expect(bank.balance(of: owner.id) == 500)
         bank.behaviour.short = [owner.id]
         #expect(throws: CentralBank.Refusal.short(owner.id)) { try deposit(7) }
     }

@@ -137,7 +137,7 @@ extension Census {
     /// That of a `ScriptedCluster`. Each shard has 100 entries and 8 MiB.
     fileprivate static var scripted: Census {
         let ids: [NodeID] = [1, 2, 3]
-        let placements = (0...2).map { Placement(shard: ShardID($0), nodes: ids) }
+        let placements = (0...2).map { ShardPlacement(shard: ShardID($0), nodes: ids) }
         let topology = ClusterTopology(
             cluster: ClusterID(high: 1, low: 1), nodes: ids.map(TopologyNode.scripted), placements: placements,
             slots: SlotMap(shardCount: 2), calendar: ClearingCalendar())

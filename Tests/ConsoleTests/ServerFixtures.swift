@@ -27,7 +27,7 @@ final class ScriptedCluster: ConsoleSource {
         var begun: [Fault] = []
         var changes: [NodeChange] = []
         /// What a subscription gets every millisecond, and how many lines all subscriptions have got.
-        var lines: [FeedLine] = []
+        var lines: [PaymentNotification] = []
         var sentLines = 0
         var subscriptions = 0
         var loads: [LoadPlan] = []
@@ -98,10 +98,10 @@ final class ScriptedCluster: ConsoleSource {
 
     func meters() throws -> [NodeID: NodeMeters] { try call("meters") { _ in [:] } }
 
-    func follow(withRecent: Bool, _ receive: @Sendable ([FeedLine]) async -> Bool) async throws {
+    func follow(withRecent: Bool, _ receive: @Sendable ([PaymentNotification]) async -> Bool) async throws {
         try call("follow") { $0.subscriptions += 1 }
         defer { change { $0.subscriptions -= 1 } }
-        var lines: [FeedLine] = []
+        var lines: [PaymentNotification] = []
         repeat {
             try await Task.sleep(for: .milliseconds(1))
             change { state in
@@ -113,7 +113,9 @@ final class ScriptedCluster: ConsoleSource {
 
     func outcomes(of ids: [TransactionID]) -> [Decision] { [] }
 
-    func pay() throws -> TransactionID { try call("command") { _ in FeedLine.of(bank: 17, 42, .accepted).payment.id } }
+    func pay() throws -> TransactionID {
+        try call("command") { _ in PaymentNotification.of(bank: 17, 42, .accepted).payment.id }
+    }
 
     func load(_ plan: LoadPlan) async throws -> LoadResult {
         try call("command") { $0.loads.append(plan) }
@@ -150,9 +152,9 @@ final class ScriptedCluster: ConsoleSource {
     func begin(_ change: NodeChange) throws { try call("command") { $0.changes.append(change) } }
 }
 
-extension FeedLine {
+extension PaymentNotification {
     /// A payment of CNY 52.00 to participant 2, which its debtor authorises.
-    static func of(bank: UInt32, _ sequence: UInt64, _ outcome: Outcome, atMs time: UInt64 = 0) -> FeedLine {
+    static func of(bank: UInt32, _ sequence: UInt64, _ outcome: Outcome, atMs time: UInt64 = 0) -> PaymentNotification {
         let id = TransactionID(
             debtor: ParticipantID(bank), instructing: ParticipantID(1), day: BusinessDay(20_780), sequence: sequence)
         var payment = Instruction(
@@ -161,7 +163,7 @@ extension FeedLine {
         let decision = Decision(
             outcome: outcome, status: .decided, slot: 0, window: WindowID(1), index: LogIndex(1), shard: ShardID(1),
             ledgerTime: WallTime(1_000 * time))
-        return FeedLine(decision, payment)
+        return PaymentNotification(decision, payment)
     }
 }
 

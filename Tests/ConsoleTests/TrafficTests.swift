@@ -65,7 +65,7 @@ struct TrafficTests {
 
     @Test func theLatestPaymentsAreFinalAndHaveNames() {
         var sample = PaymentSample()
-        let lines: [FeedLine] = (1...30).map { .of(bank: 17, $0, .accepted, atMs: 1_000 * $0) }
+        let lines: [PaymentNotification] = (1...30).map { .of(bank: 17, $0, .accepted, atMs: 1_000 * $0) }
         sample.add([.of(bank: 18, 1, .accountBlocked, atMs: 31_000), .of(bank: 19, 1, .reserved, atMs: 32_000)])
         // Another shard is behind, and a new subscription repeats its lines.
         for _ in 0..<2 { sample.add(lines) }
@@ -82,7 +82,7 @@ struct TrafficTests {
             let requests = sample.takeRequests()
             let ends = requests.map { request in
                 let (bank, outcome, ms) = responses[Int(request.payment.id.sequence)]
-                return FeedLine.of(bank: bank, 0, outcome, atMs: time + ms).decision
+                return PaymentNotification.of(bank: bank, 0, outcome, atMs: time + ms).decision
             }
             sample.resolve(requests, ends, now: WallTime(1_000 * time))
             return sample.banks([ParticipantID(19): "Corner Bank"], isReadOnly: true).words

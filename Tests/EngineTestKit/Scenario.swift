@@ -223,9 +223,9 @@ package final class Scenario {
     /// - Parameter interrupts: ends the recovery before a step.
     package func recover(
         lost: [NodeID] = [], isForced: Bool = false, recorded: Epoch = .zero,
-        interrupts: (Recovery.Step) -> Bool = { _ in false }
-    ) -> Recovery.Step {
-        var recovery = Recovery(
+        interrupts: (DisasterRecovery.Step) -> Bool = { _ in false }
+    ) -> DisasterRecovery.Step {
+        var recovery = DisasterRecovery(
             nodes: cluster.topology.nodes, lost: lost, isForced: isForced, recorded: recorded,
             number: cluster.now.rawValue, now: cluster.now)
         let end = cluster.now + .seconds(30)

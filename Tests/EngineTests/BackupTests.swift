@@ -58,7 +58,7 @@ struct BackupTests {
     @discardableResult
     private func restore(isForced: Bool = false, limit: Int = .max) throws -> Int {
         let backup = try VerifiedBackup(files)
-        var recovery = Recovery(
+        var recovery = DisasterRecovery(
             nodes: cluster.topology.nodes, lost: [], backup: backup.content, isForced: isForced, recorded: .zero,
             number: cluster.now.rawValue, now: cluster.now)
         var (epoch, requests, end) = (Epoch.zero, 0, cluster.now + .seconds(60))

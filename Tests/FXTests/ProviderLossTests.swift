@@ -35,7 +35,7 @@ struct ProviderLossTests {
         let decision = Decision(
             outcome: outcome, status: .decided, slot: 0, window: .zero, index: .zero, shard: slots.route(record.id),
             ledgerTime: world.now)
-        try world.book.receive(FeedLine(decision, record))
+        try world.book.receive(PaymentNotification(decision, record))
         return try world.book.takeSteps().map(\.record)
     }
 

@@ -25,7 +25,7 @@ final class ProviderWorld {
     private(set) var store: CountingStore
     var file: ExchangeFile { store.file }
     /// The last record of each id, with its decision.
-    private(set) var decided: [TransactionID: FeedLine] = [:]
+    private(set) var decided: [TransactionID: PaymentNotification] = [:]
     /// What the provider has sent, and what it has not booked yet.
     var underWay: [ExchangeBook.Step] = []
     var replies: [(ExchangeBook.Step, RecordResult)] = []
@@ -38,7 +38,7 @@ final class ProviderWorld {
     private var entries: EntrySequence
     private var index = LogIndex.zero
     private var sequence: UInt64 = 0
-    private var feeds: [ParticipantID: [FeedLine]] = [:]
+    private var feeds: [ParticipantID: [PaymentNotification]] = [:]
 
     var path: String { directory.path + "/exchanges.sqlite" }
     var today: BusinessDay { ClearingCalendar().day(at: now) }
@@ -113,13 +113,13 @@ final class ProviderWorld {
             return isSame ? .decided(first.decision) : .conflict(first.decision)
         }
         guard decision.outcome?.isKept == true else { return .decided(decision) }
-        decided[record.id] = FeedLine(decision, record)
+        decided[record.id] = PaymentNotification(decision, record)
         // Only the sender is notified of its `queryOrVoid`, and of a rejection without a reservation.
         let isOpenToCreditor =
             decision.outcome == .accepted || decision.outcome == .reserved || record.act?.isEnd == true
         let parties = [record.id.debtor] + (isOpenToCreditor ? [record.creditor] : [])
         if parties.contains(Self.receiver) || parties.contains(Self.payer) {
-            feeds[record.id.debtor, default: []].append(FeedLine(decision, record))
+            feeds[record.id.debtor, default: []].append(PaymentNotification(decision, record))
         }
         return .decided(decision)
     }

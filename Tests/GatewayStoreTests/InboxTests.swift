@@ -14,10 +14,10 @@ private let topology = ClusterTopology.sample(shards: 2)
 private func line(
     _ ordinal: UInt64, shard: UInt16 = 1, _ outcome: Outcome = .accepted, _ record: Instruction? = nil,
     day: BusinessDay = testDay, window: UInt32 = 1, epoch: UInt16 = 0
-) -> FeedLine {
+) -> PaymentNotification {
     let midnight = day.start(offsetMinutes: Int(topology.calendar.zoneOffsetMinutes)).rawValue
     let time = WallTime(midnight + ordinal / 3 + UInt64(epoch) * 1_000_000)
-    return FeedLine(
+    return PaymentNotification(
         Decision(
             outcome: outcome, status: .decided, slot: UInt16(ordinal % 3), window: WindowID(window),
             index: LogIndex(1 + ordinal / 3), shard: ShardID(shard), ledgerTime: time),
@@ -26,7 +26,7 @@ private func line(
 
 extension Inbox {
     fileprivate func add(
-        _ lines: [FeedLine], _ ordinals: Range<UInt64>, shard: UInt16 = 1,
+        _ lines: [PaymentNotification], _ ordinals: Range<UInt64>, shard: UInt16 = 1,
         for participants: Set<ParticipantID> = [one, two],
         mayHaveGaps: Bool = false, epoch: UInt16 = 0
     ) async throws {
@@ -78,7 +78,7 @@ final class InboxTests: Sendable {
         var random = SeededRandom(seed: seed)
         var inboxes = [try open("a"), try open("b")]
         var reached: [[UInt64]] = [[0, 0], [0, 0]]
-        var (got, cursor): ([FeedLine], EventCursor?) = ([], nil)
+        var (got, cursor): ([PaymentNotification], EventCursor?) = ([], nil)
         for step in 0..<2_000 where got.count < 200 {
             if step == 30 {
                 inboxes[1] = try open("c")
@@ -236,7 +236,7 @@ final class InboxTests: Sendable {
         let first = (0..<1_200).map { line($0, window: $0 < 1_100 ? 1 : 2) }
         try await inbox.add(first, 0..<1_200)
         try await inbox.add([line(7, shard: 2)], 0..<8, shard: 2)
-        var read: [FeedLine] = []
+        var read: [PaymentNotification] = []
         for _ in 1...4 { read += try await inbox.lines(of: two, in: WindowID(1), shard: ShardID(1), after: read.last) }
         #expect(read == Array(first.prefix(1_100)))
         #expect(try await inbox.lines(of: two, sequences: [7, 7, 5_000, .max]) == [line(7), line(7, shard: 2)])

@@ -14,7 +14,7 @@ func topology(nodes count: Int = 3, shards: Int = 4, replicas: Int = 3) throws -
     let nodes = (1...count).map { node(UInt32($0), in: $0 % 3) }
     return ClusterTopology(
         cluster: ClusterID(high: 1, low: 2), nodes: nodes,
-        placements: try Placement.spread(shardCount: shards, replicas: replicas, nodes: nodes),
+        placements: try ShardPlacement.spread(shardCount: shards, replicas: replicas, nodes: nodes),
         slots: SlotMap(shardCount: shards), calendar: ClearingCalendar())
 }
 

@@ -31,7 +31,7 @@ struct WorkspaceTests {
         #expect(FileStore.freeBytes(temporary.path) ?? 0 > 0)
     }
 
-    @Test func aNewClusterIsWhole() async throws {
+    @Test func aNewClusterIsComplete() async throws {
         try await create()
         let state = try workspace.state()
         let topology = try workspace.topology()

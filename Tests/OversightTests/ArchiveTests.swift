@@ -25,8 +25,8 @@ struct ArchiveTests {
     @Test func theViewsShowOutcomesAndTheirWindowsTables() async throws {
         let deposit = Instruction(id: Self.id(3), kind: .deposit, amount: 9, currency: 156, creditor: .none)
         let lines = [
-            FeedLine(Self.payment(1), second: 1.5), FeedLine(Self.payment(2), .insufficientFunds),
-            FeedLine(deposit, window: 3),
+            PaymentNotification(Self.payment(1), second: 1.5), PaymentNotification(Self.payment(2), .insufficientFunds),
+            PaymentNotification(deposit, window: 3),
         ]
         let state = NetworkState(
             participants: [Participant(id: ParticipantID(17), kind: .bank, currency: 156, netDebitCap: 5)],
@@ -47,7 +47,7 @@ struct ArchiveTests {
     }
 
     @Test func aQueryCannotChangeTheArchive() async throws {
-        try await withArchive([FeedLine(Self.payment(1)), FeedLine(Self.payment(2))]) { archive in
+        try await withArchive([PaymentNotification(Self.payment(1)), PaymentNotification(Self.payment(2))]) { archive in
             let copy = "COPY (SELECT 1) TO '\(archive.folder)/cursor'"
             let hidden = "FROM json_execute_serialized_sql(json_serialize_sql('SELECT 1'))"
             for sql in [copy, "SELECT 1; \(copy)", hidden] {
@@ -74,15 +74,18 @@ struct ArchiveTests {
             Self.id(5), paying: 0, currency: 156, to: ParticipantID(2), maximumAmount: 800, validUntil: Self.day)
         let bill = Bill(acquirer: ParticipantID(2), merchant: MerchantID(8), day: Self.day, number: 9)
         let lines = [
-            FeedLine(plain), FeedLine(wrong, .creditorUnknown),
-            FeedLine(asked.rejecting(.accountBlocked), .accountBlocked),
-            FeedLine(source.accepting), FeedLine(source.destinationLeg(in: 156)!.expiring, .debtorTimeout),
-            FeedLine(signing.accepting(agreement: 11)), FeedLine(.refund(10, of: plain, id: Self.id(6, debtor: 2))),
-            FeedLine(.note(asked.id, resumedBy: plain.id), .noted), FeedLine(.queryOrVoid(Self.id(7)), .voided),
-            FeedLine(.claim(Claim(bill, for: plain.id, hold: 30), id: bill.claimID(0)), .noted),
+            PaymentNotification(plain), PaymentNotification(wrong, .creditorUnknown),
+            PaymentNotification(asked.rejecting(.accountBlocked), .accountBlocked),
+            PaymentNotification(source.accepting),
+            PaymentNotification(source.destinationLeg(in: 156)!.expiring, .debtorTimeout),
+            PaymentNotification(signing.accepting(agreement: 11)),
+            PaymentNotification(.refund(10, of: plain, id: Self.id(6, debtor: 2))),
+            PaymentNotification(.note(asked.id, resumedBy: plain.id), .noted),
+            PaymentNotification(.queryOrVoid(Self.id(7)), .voided),
+            PaymentNotification(.claim(Claim(bill, for: plain.id, hold: 30), id: bill.claimID(0)), .noted),
         ]
         try await withArchive(lines) { archive in
-            var read: [FeedLine] = []
+            var read: [PaymentNotification] = []
             try await archive.outcomes(where: "true") { read += $0 }
             #expect(read.count == lines.count && Set(read) == Set(lines))
             #expect(try await archive.outcome(of: asked.id.note) == lines[7])
@@ -99,7 +102,7 @@ struct ArchiveTests {
     }
 
     @Test func damagedAndMissingFilesAreGaps() async throws {
-        let lines = (1...4).map { FeedLine(Self.payment(UInt64($0)), window: $0) }
+        let lines = (1...4).map { PaymentNotification(Self.payment(UInt64($0)), window: $0) }
         try await withArchive(lines) { whole in
             let part = URL(fileURLWithPath: "\(whole.folder)/payments/window=1/shard-1-0.parquet")
             var bytes = try Data(contentsOf: part)
@@ -120,10 +123,10 @@ struct ArchiveTests {
 
     @Test func aWindowThatDiffersFromItsReportOrHasNoneIsAGap() async throws {
         try await withArchiveFolder { folder in
-            let lines = (1...4).map { FeedLine(Self.payment(UInt64($0)), window: $0) }
+            let lines = (1...4).map { PaymentNotification(Self.payment(UInt64($0)), window: $0) }
             let writer = try await Self.writer(folder, writing: lines, to: 4)
             // The same sums, but in two payments.
-            let halves = [5, 6].map { FeedLine(Self.payment($0, amount: 2_600)) }
+            let halves = [5, 6].map { PaymentNotification(Self.payment($0, amount: 2_600)) }
             let reports = [closedReport(of: halves, window: 1), nil, nil, closedReport(of: lines, window: 4)]
             try await writer.check(reports, state: NetworkState())
             let archive = try Archive(folder: folder)
@@ -146,7 +149,7 @@ struct ArchiveTests {
 
     @Test func partsWithoutTheirCursorAreWrittenOnce() async throws {
         try await withArchiveFolder { folder in
-            let lines = (1...3).map { FeedLine(Self.payment(UInt64($0)), .amountOverLimit) }
+            let lines = (1...3).map { PaymentNotification(Self.payment(UInt64($0)), .amountOverLimit) }
             let cursor = URL(fileURLWithPath: "\(folder)/cursor")
             try await Self.writer(folder, writing: [lines[0]], to: 1)
             let stored = try Data(contentsOf: cursor)
@@ -163,7 +166,9 @@ struct ArchiveTests {
     @Test(arguments: [false, true])
     func lostOutcomesArePutAsideAndTheirWindowsAddUpTogether(crashes: Bool) async throws {
         try await withArchiveFolder { folder in
-            let old = (0...4).map { FeedLine(Self.payment(UInt64($0)), second: Double($0), window: $0 == 0 ? 1 : 2) }
+            let old = (0...4).map {
+                PaymentNotification(Self.payment(UInt64($0)), second: Double($0), window: $0 == 0 ? 1 : 2)
+            }
             let reports = [1, 2].map { closedReport(of: old, window: $0) }
             try await Self.writer(folder, writing: Array(old[..<3]), to: 3)
             try await Self.writer(folder, writing: Array(old[3...]), to: 5).check(reports, state: NetworkState())
@@ -183,7 +188,7 @@ struct ArchiveTests {
 
             next[ShardID(1)] = Ordinal(3)
             var batch = OutcomeBatch(cursor: next)
-            batch.append([FeedLine(Self.payment(2), second: 9, window: 3)])
+            batch.append([PaymentNotification(Self.payment(2), second: 9, window: 3)])
             try await writer.write(batch)
             func row(_ id: UInt32, debits: UInt128 = 0, credits: UInt128 = 0) -> SettlementRow {
                 SettlementRow(
@@ -212,7 +217,7 @@ struct ArchiveTests {
             let cursor = try #require(FeedCursor("\(ClusterID(high: 0, low: 1)):\(next)"))
             let writer = try await ArchiveWriter(folder: folder, start: cursor, duckDB: DuckDB())
             var batch = OutcomeBatch(cursor: cursor)
-            batch.append((1...5).map { FeedLine(Self.payment(UInt64($0)), window: $0) })
+            batch.append((1...5).map { PaymentNotification(Self.payment(UInt64($0)), window: $0) })
             try await writer.write(batch)
             let sum = try await DuckDB().run("SELECT sum(sequence) AS n FROM '\(folder)/payments/*/*.parquet'")
             #expect(String(decoding: sum, as: UTF8.self) == "n\n15\n")
@@ -239,7 +244,8 @@ struct ArchiveTests {
     }
 
     @discardableResult
-    private static func writer(_ folder: String, writing lines: [FeedLine], to next: Int) async throws -> ArchiveWriter
+    private static func writer(_ folder: String, writing lines: [PaymentNotification], to next: Int) async throws
+        -> ArchiveWriter
     {
         let writer = try await ArchiveWriter(folder: folder, start: .sample(0), duckDB: DuckDB())
         var batch = OutcomeBatch(cursor: .sample(next))

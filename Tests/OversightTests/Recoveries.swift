@@ -31,7 +31,7 @@ struct Recoveries: Sendable {
     init() {}
 
     /// Takes a regulator's notifications of all payments, in any order of the shards.
-    mutating func receive(_ lines: [FeedLine]) {
+    mutating func receive(_ lines: [PaymentNotification]) {
         for line in lines where line.decision.outcomeCode != Outcome.accepted.rawValue {
             guard let outcome = line.decision.outcome else { continue }
             if outcome == .noted, let resumption = line.payment.resumption {

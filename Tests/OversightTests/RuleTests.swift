@@ -8,7 +8,7 @@ import Testing
 /// Payments between numbered accounts. Account N is at participant 100 + N % 7.
 private struct Story {
     static let firstDay = BusinessDay(year: 2026, month: 3, day: 1)!
-    var lines: [FeedLine] = []
+    var lines: [PaymentNotification] = []
 
     static func bank(_ account: Int) -> ParticipantID { ParticipantID(UInt32(100 + account % 7)) }
 
@@ -21,13 +21,14 @@ private struct Story {
             id: newID(from, day: day), kind: kind, amount: amount, currency: 156, creditor: Self.bank(to))
         (payment.debtorAccount, payment.creditorAccount) = (UInt64(from), UInt64(to))
         payment.merchant = merchant ? UInt64(to) : 0
-        lines.append(FeedLine(payment, outcome, second: Double(second ?? lines.count)))
+        lines.append(PaymentNotification(payment, outcome, second: Double(second ?? lines.count)))
         return payment
     }
 
     mutating func refund(_ amount: UInt64, of original: Instruction, window: UInt32 = 1) {
         let id = newID(Int(original.creditorAccount), day: 2)
-        lines.append(FeedLine(.refund(amount, of: original, id: id), second: Double(lines.count), window: window))
+        lines.append(
+            PaymentNotification(.refund(amount, of: original, id: id), second: Double(lines.count), window: window))
     }
 
     private func newID(_ payer: Int, day: Int) -> TransactionID {
@@ -99,7 +100,7 @@ private struct Story {
             for: ExchangeOrder(amount: 1_000, payee: bank(79), provider: bank(77)), timeout: .seconds(5))
         source.creditorAccount = 79
         let delivery = source.destinationLeg(in: 156)!
-        story.lines.append(FeedLine(delivery, second: Double(story.lines.count)))
+        story.lines.append(PaymentNotification(delivery, second: Double(story.lines.count)))
         story.refund(400, of: delivery)
         return story
     }()
@@ -239,7 +240,7 @@ struct RuleTests {
         #expect(replay.payments.prefix(2).map(\.amount) == [150, 200] && Set(replay.payments.map(\.id)).count == 41)
         let key = try Label.read(replay.key.bytes)
         #expect(key.count == 14)
-        try await withArchive(replay.payments.map { FeedLine($0) }) { archive in
+        try await withArchive(replay.payments.map { PaymentNotification($0) }) { archive in
             let alerts = try await archive.run(Rule.builtIn.filter { $0.name == "fan-out" }, replayed: true)[0].get()
             #expect(
                 Score.table(alerts: ["fan-out": alerts, "cycle": []], key: key) == [

@@ -5,7 +5,7 @@ import SuanpanClientCore
 import SuanpanOversight
 import SuanpanWire
 
-extension FeedLine {
+extension PaymentNotification {
     /// - Parameter second: the ledger time, from midnight UTC of the id's business day.
     init(_ payment: Instruction, _ outcome: Outcome = .accepted, second: Double = 0, window: UInt32 = 1) {
         let time = payment.id.day.start(offsetMinutes: 0).rawValue + UInt64(second * 1e6)
@@ -24,7 +24,7 @@ extension FeedCursor {
 }
 
 /// What the ledger would report for a window with these outcomes.
-func closedReport(of lines: [FeedLine], window: UInt32) -> [SettlementRow] {
+func closedReport(of lines: [PaymentNotification], window: UInt32) -> [SettlementRow] {
     var rows: [ParticipantID: SettlementRow] = [:]
     for line in lines where line.decision.window.rawValue == window && line.decision.outcome == .accepted {
         let payment = line.payment
@@ -50,7 +50,7 @@ func withArchiveFolder<Result>(_ body: (String) async throws -> Result) async th
 
 /// Gives `body` an archive with these outcomes of shards 1 and 2. All windows up to the last one are complete.
 func withArchive<Result>(
-    _ lines: [FeedLine], state: NetworkState = NetworkState(), _ body: (Archive) async throws -> Result
+    _ lines: [PaymentNotification], state: NetworkState = NetworkState(), _ body: (Archive) async throws -> Result
 ) async throws -> Result {
     try await withArchiveFolder { folder in
         let writer = try await ArchiveWriter(folder: folder, start: .sample(0), duckDB: DuckDB())

@@ -10,11 +10,11 @@ import Testing
 struct Transfers {
     static let day = BusinessDay(year: 2026, month: 11, day: 23)!
 
-    private(set) var lines: [FeedLine] = []
+    private(set) var lines: [PaymentNotification] = []
 
     @discardableResult
     mutating func add(_ payment: Instruction, _ outcome: Outcome = .accepted, window: UInt32 = 1) -> Instruction {
-        lines.append(FeedLine(payment, outcome, second: Double(lines.count), window: window))
+        lines.append(PaymentNotification(payment, outcome, second: Double(lines.count), window: window))
         return payment
     }
 

@@ -14,13 +14,13 @@ struct RaftHoleTests {
     init() { self.init(commit: 2, holeIndex: 3) }
 
     private init(commit: UInt64, holeIndex: UInt64) {
-        func runs(_ list: [(UInt64, UInt64)]) -> [TermRun] {
-            list.map { TermRun(firstIndex: LogIndex($0.0), term: Term($0.1)) }
+        func spans(_ list: [(UInt64, UInt64)]) -> [TermSpan] {
+            list.map { TermSpan(firstIndex: LogIndex($0.0), term: Term($0.1)) }
         }
         let state = RecoveredState(
             hardState: HardState(term: Term(5), vote: nil, commit: LogIndex(commit)),
             membership: Membership(voters: [replica(1), replica(2), replica(3)]),
-            termRuns: runs([(1, 1), (7, 4), (8, 5)]), lastIndex: LogIndex(10), fence: .noCampaign,
+            termSpans: spans([(1, 1), (7, 4), (8, 5)]), lastIndex: LogIndex(10), fence: .noCampaign,
             holeIndex: LogIndex(holeIndex), guessed: [LogIndex(3)..<LogIndex(8)])
         raft = RaftReplica(
             group: ReplicaGroup.group, me: replica(1), recovered: state, preferred: nil, seed: 1, now: MonotonicTime(1))
@@ -110,14 +110,14 @@ struct RaftHoleTests {
         append(after: 10, 5, [6, 6, 6])
         raft.holeFound(at: LogIndex(place), &effects)
         append(after: 13, 6, [], in: 7)
-        var runs: [(UInt64, UInt64)] = [(3, 4), (8, 5), (11, 6), (place, 7), (place + 1, 6)]
-        if place == 11 { runs.remove(at: 2) }
-        if place == 13 { runs.removeLast() }
+        var spans: [(UInt64, UInt64)] = [(3, 4), (8, 5), (11, 6), (place, 7), (place + 1, 6)]
+        if place == 11 { spans.remove(at: 2) }
+        if place == 13 { spans.removeLast() }
         raft.holeRepaired(
             RecoveredState(
                 membership: raft.membership,
-                termRuns: [TermRun(firstIndex: LogIndex(1), term: Term(1))]
-                    + runs.map { TermRun(firstIndex: LogIndex($0.0), term: Term($0.1)) },
+                termSpans: [TermSpan(firstIndex: LogIndex(1), term: Term(1))]
+                    + spans.map { TermSpan(firstIndex: LogIndex($0.0), term: Term($0.1)) },
                 lastIndex: LogIndex(13)), &effects)
         #expect(raft.term(at: LogIndex(place)) == Term(7) && raft.entry(at: LogIndex(place)) == nil)
         #expect((place..<13).allSatisfy { raft.entry(at: LogIndex($0 + 1))?.term == Term(6) })

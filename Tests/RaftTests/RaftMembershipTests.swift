@@ -130,8 +130,8 @@ struct RaftMembershipTests {
 
     @Test("what recovery guesses of a hole gives way to what the repaired log says: terms and memberships")
     func guessedHole() {
-        func runs(_ list: [(UInt64, UInt64)]) -> [TermRun] {
-            list.map { TermRun(firstIndex: LogIndex($0.0), term: Term($0.1)) }
+        func spans(_ list: [(UInt64, UInt64)]) -> [TermSpan] {
+            list.map { TermSpan(firstIndex: LogIndex($0.0), term: Term($0.1)) }
         }
         let (three, two) = (
             Membership(voters: [replica(1), replica(2), replica(3)]), Membership(voters: [replica(1), replica(3)])
@@ -139,13 +139,13 @@ struct RaftMembershipTests {
         // Entries 2 to 6 are lost, among them two changes of term and one of membership; 7 and 8 are there.
         let state = RecoveredState(
             hardState: HardState(term: Term(5), vote: nil, commit: .zero), membership: three,
-            termRuns: runs([(1, 1), (7, 5)]), lastIndex: LogIndex(8), fence: .noCampaign, holeIndex: LogIndex(2))
+            termSpans: spans([(1, 1), (7, 5)]), lastIndex: LogIndex(8), fence: .noCampaign, holeIndex: LogIndex(2))
         var raft = RaftReplica(
             group: ReplicaGroup.group, me: replica(1), recovered: state, preferred: nil, seed: 1, now: MonotonicTime(1))
         var effects: [RaftEffect] = []
         raft.holeRepaired(
             RecoveredState(
-                membership: three, termRuns: runs([(1, 1), (3, 2), (5, 4), (7, 5)]), lastIndex: LogIndex(8),
+                membership: three, termSpans: spans([(1, 1), (3, 2), (5, 4), (7, 5)]), lastIndex: LogIndex(8),
                 configurationEntries: [(LogIndex(4), two)]), &effects)
         #expect((1...8).map { raft.term(at: LogIndex($0))?.rawValue } == [1, 1, 2, 2, 4, 4, 5, 5])
         #expect(raft.membership == two && raft.fence.isEmpty)
@@ -162,7 +162,7 @@ struct RaftMembershipTests {
         // membership.
         let state = RecoveredState(
             hardState: HardState(term: Term(1), vote: nil, commit: LogIndex(4)), membership: three,
-            termRuns: [TermRun(firstIndex: LogIndex(1), term: Term(1))], lastIndex: LogIndex(9))
+            termSpans: [TermSpan(firstIndex: LogIndex(1), term: Term(1))], lastIndex: LogIndex(9))
         var raft = RaftReplica(
             group: ReplicaGroup.group, me: replica(1), recovered: state, preferred: nil, seed: 1, now: MonotonicTime(1))
         var effects: [RaftEffect] = []
@@ -178,7 +178,7 @@ struct RaftMembershipTests {
         #expect(raft.fence == .noCampaign && raft.holeIndex == LogIndex(8))
         raft.holeRepaired(
             RecoveredState(
-                membership: two, termRuns: [TermRun(firstIndex: index.next, term: Term(1))], lastIndex: LogIndex(9)),
+                membership: two, termSpans: [TermSpan(firstIndex: index.next, term: Term(1))], lastIndex: LogIndex(9)),
             &effects)
         #expect(raft.membership == two && raft.fence.isEmpty)
     }
@@ -196,7 +196,7 @@ struct RaftMembershipTests {
         let state = RecoveredState(
             hardState: HardState(term: Term(1), vote: replica(2), commit: .zero),
             membership: Membership(voters: [replica(1), replica(2)]),
-            termRuns: [TermRun(firstIndex: LogIndex(1), term: Term(3))], lastIndex: LogIndex(2))
+            termSpans: [TermSpan(firstIndex: LogIndex(1), term: Term(3))], lastIndex: LogIndex(2))
         let raft = RaftReplica(
             group: ReplicaGroup.group, me: replica(1), recovered: state, preferred: nil, seed: 1, now: MonotonicTime(1))
         #expect(raft.term == Term(3) && raft.fence == .noVote)

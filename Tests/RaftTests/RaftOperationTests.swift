@@ -376,7 +376,7 @@ struct RaftOperationTests {
         let state = RecoveredState(
             hardState: HardState(term: Term(2), vote: nil, commit: .zero), membership: members,
             snapshotIndex: LogIndex(3), snapshotTerm: Term(2),
-            termRuns: [TermRun(firstIndex: LogIndex(1), term: Term(1))], lastIndex: LogIndex(5))
+            termSpans: [TermSpan(firstIndex: LogIndex(1), term: Term(1))], lastIndex: LogIndex(5))
         let raft = RaftReplica(
             group: ReplicaGroup.group, me: replica(2), recovered: state, preferred: nil, seed: 1, now: MonotonicTime(1))
         #expect(raft.lastIndex == LogIndex(3) && raft.lastTerm == Term(2))

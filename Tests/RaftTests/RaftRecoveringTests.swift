@@ -124,7 +124,7 @@ struct RaftRecoveringTests {
         for node in 1...3 as ClosedRange<UInt32> { #expect(cluster[node].commit == cluster[1].lastIndex) }
     }
 
-    @Test("the grant for one run does not end the recovery of the next")
+    @Test("the grant for one boot does not end the recovery of the next")
     func noncesDiffer() {
         let cluster = Self.busy()
         cluster.crash(replica(3))
@@ -137,7 +137,7 @@ struct RaftRecoveringTests {
                 settling = message
             }
         }
-        // Long enough for its disk to know of the commit: the next run has all that was required then.
+        // Long enough for its disk to know of the commit: the next boot has all that was required then.
         cluster.run(.seconds(2))
         #expect(cluster[3].fence.isEmpty)
         cluster.crash(replica(3))

@@ -125,11 +125,11 @@ struct ReplicaDisk {
     }
 
     func recovered(fence: Fence = [], holeIndex: LogIndex? = nil) -> RecoveredState {
-        var runs: [TermRun] = []
+        var spans: [TermSpan] = []
         var changes: [(LogIndex, Membership)] = []
         for entry in entries {
             let term = recoveredTerm(entry)
-            if runs.last?.term != term { runs.append(TermRun(firstIndex: entry.index, term: term)) }
+            if spans.last?.term != term { spans.append(TermSpan(firstIndex: entry.index, term: term)) }
             if hole?.contains(entry.index) ?? false { continue }
             if entry.kind == .configuration, let membership = try? Membership(decoding: entry.payload) {
                 changes.append((entry.index, membership))
@@ -137,7 +137,7 @@ struct ReplicaDisk {
         }
         return RecoveredState(
             hardState: hardState, membership: membership, snapshotIndex: snapshotIndex, snapshotTerm: snapshotTerm,
-            termRuns: runs, lastIndex: lastIndex, configurationEntries: changes,
+            termSpans: spans, lastIndex: lastIndex, configurationEntries: changes,
             fence: hole == nil ? fence : fence.union(.noCampaign), holeIndex: hole?.lowerBound ?? holeIndex,
             guessed: guessed)
     }

@@ -151,8 +151,9 @@ final class ReplicaGroup {
         let disk = nodes[position(id)].disk
         // As `Engine.fits` has it: in a hole nobody knows whether the log goes on behind the snapshot.
         if let hole = disk.hole, hole.contains(index), index < hole.upperBound { return }
-        let goesOn = disk.term(at: index) == term
-        let rest = goesOn ? disk.hole.flatMap { $0.upperBound > index ? max($0.lowerBound, index.next) : nil } : nil
+        let keepsSuffix = disk.term(at: index) == term
+        let rest =
+            keepsSuffix ? disk.hole.flatMap { $0.upperBound > index ? max($0.lowerBound, index.next) : nil } : nil
         let taken = act(id) { raft, now, effects in
             if disk.hole != nil { raft.correct(disk.known) }
             return raft.snapshotInstalled(

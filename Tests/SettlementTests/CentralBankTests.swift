@@ -13,7 +13,7 @@ struct CentralBankTests {
     private static let agent = ParticipantID(30)
 
     private func money(_ bank: CentralBank, _ participant: ParticipantID) -> Int128? {
-        bank.accounts.first { $0.participant == participant }?.money
+        bank.accounts.first { $0.participant == participant }?.balance
     }
 
     @Test func aWindowIsBookedOnce() throws {
@@ -112,7 +112,7 @@ struct CentralBankTests {
         let other = try bank.open(7, of: owner, by: Self.agent, isWithdrawal: true, on: day.next, at: Self.time)
         #expect(!ids.contains(other.record.id))
         for _ in 1...2 { #expect(try take(decided(.accepted), other) == .ended(.accepted)) }
-        #expect(bank.money(of: owner.id) == 493 && bank.openTransfers.map(\.number) == [first.number])
+        #expect(bank.balance(of: owner.id) == 493 && bank.openTransfers.map(\.number) == [first.number])
     }
 
     /// Somebody types a command again that was cut short.
@@ -151,7 +151,7 @@ struct CentralBankTests {
         #expect(try JSONDecoder().decode(CentralBank.self, from: Data(text.utf8)) == bank)
         // No amount passes through a floating-point number.
         let large = Data(text.replacing(":5300", with: ":\(Int128.max)").utf8)
-        #expect(try JSONDecoder().decode(CentralBank.self, from: large).money(of: ParticipantID(9)) == .max)
+        #expect(try JSONDecoder().decode(CentralBank.self, from: large).balance(of: ParticipantID(9)) == .max)
         let damaged = text.replacing(":5300", with: ":53oo")
         #expect(throws: DecodingError.self) { try JSONDecoder().decode(CentralBank.self, from: Data(damaged.utf8)) }
     }

@@ -84,7 +84,7 @@ final class DifferenceTests {
         let booking = try bank.settle(settlement, at: .zero)
         #expect(booking.difference == shown && booking.inDefault == [104])
         #expect(try bank.settle(settlement, at: WallTime(9)) == booking)
-        #expect(bank.money(of: nine) == 100 && bank.money(of: debtor) == 0 && !bank.awaitsDifference)
+        #expect(bank.balance(of: nine) == 100 && bank.balance(of: debtor) == 0 && !bank.awaitsDifference)
     }
 
     @Test func aTransferThatTheLedgerRefusesHoldsUpTheDifference() throws {
@@ -103,7 +103,7 @@ final class DifferenceTests {
             #expect(try visit() == (round == 1 ? .advanced : .waiting(WindowID(1), .transfer(owner.id, unknown))))
         }
         // Rejected corrections do not pile up, and no money has moved.
-        #expect(bank.transfers.count == 2 && bank.money(of: owner.id) == 500)
+        #expect(bank.transfers.count == 2 && bank.balance(of: owner.id) == 500)
     }
 
     @Test func aDifferenceThatCannotBeCutOff() throws {

@@ -134,7 +134,8 @@ struct LossyNetwork {
             let positions = Self.payers.filter { $0.id.direct == owner }.map {
                 home(of: $0.id).ledger.position(of: $0.id)
             }
-            #expect(positions.map { $0.prefunded + $0.settled }.reduce(0, +) == bank.money(of: owner), "bank \(owner)")
+            #expect(
+                positions.map { $0.prefunded + $0.settled }.reduce(0, +) == bank.balance(of: owner), "bank \(owner)")
         }
     }
 

@@ -13,13 +13,13 @@ struct ReconciliationTests {
     private static func line(
         _ debtor: UInt32, _ creditor: UInt32, _ amount: UInt64, sequence: UInt64, window: UInt32 = 7,
         _ outcome: Outcome = .accepted, kind: InstructionKind = .agreementDebit
-    ) -> FeedLine {
+    ) -> PaymentNotification {
         let id = TransactionID(
             debtor: ParticipantID(debtor), instructing: ParticipantID(2), day: day, sequence: sequence)
         return feedLine(id, amount, to: ParticipantID(creditor), window: WindowID(window), outcome, kind: kind)
     }
 
-    private static func collector(_ lines: [FeedLine]) -> StatementCollector {
+    private static func collector(_ lines: [PaymentNotification]) -> StatementCollector {
         var collector = StatementCollector(participant: bank, window: WindowID(7))
         collector.receive(lines)
         return collector

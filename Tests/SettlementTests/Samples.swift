@@ -37,12 +37,12 @@ func sample(window: UInt32 = 7) throws -> Settlement {
 func feedLine(
     _ id: TransactionID, _ amount: UInt64, to creditor: ParticipantID, window: WindowID = WindowID(7),
     _ outcome: Outcome = .accepted, kind: InstructionKind = .agreementDebit
-) -> FeedLine {
+) -> PaymentNotification {
     let payment = Instruction(id: id, kind: kind, amount: amount, currency: 156, creditor: creditor)
     let decision = Decision(
         outcome: outcome, status: .decided, slot: 0, window: window, index: LogIndex(1), shard: ShardID(1),
         ledgerTime: WallTime(5))
-    return FeedLine(decision, payment)
+    return PaymentNotification(decision, payment)
 }
 
 extension Statement {

@@ -74,7 +74,7 @@ extension ClusterTopology {
     ) -> ClusterTopology {
         let nodes = (1...count).map(TopologyNode.sample)
         let replicas = replicas ?? min(3, count)
-        guard let placements = try? Placement.spread(shardCount: shards, replicas: replicas, nodes: nodes) else {
+        guard let placements = try? ShardPlacement.spread(shardCount: shards, replicas: replicas, nodes: nodes) else {
             preconditionFailure("\(replicas) replicas on \(count) nodes")
         }
         return ClusterTopology(

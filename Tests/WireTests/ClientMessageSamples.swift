@@ -11,8 +11,8 @@ enum Samples {
             address: "127.77.1.\(number)", port: 7_400 + number, adminPort: 7_500 + number)
     }
 
-    static func placement(_ shard: UInt16) -> Placement {
-        Placement(shard: ShardID(shard), nodes: [NodeID(1), NodeID(2), NodeID(3)])
+    static func placement(_ shard: UInt16) -> ShardPlacement {
+        ShardPlacement(shard: ShardID(shard), nodes: [NodeID(1), NodeID(2), NodeID(3)])
     }
 
     static let topology = ClusterTopology(

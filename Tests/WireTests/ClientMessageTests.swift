@@ -209,7 +209,7 @@ struct RecordMessageTests {
 
     @Test("a feed frame carries decisions with their payments", arguments: [0, 1, FeedFrame.maximumLines])
     func feed(count: Int) throws {
-        let lines = (0..<count).map { FeedLine(Samples.decision($0), Samples.instruction(UInt64($0))) }
+        let lines = (0..<count).map { PaymentNotification(Samples.decision($0), Samples.instruction(UInt64($0))) }
         let bytes = lines.withUnsafeBytes { Array($0) }
         #expect(bytes.count == count * (32 + 128))
         let (header, body) = try Self.frame {

@@ -72,7 +72,7 @@ final class LoopbackCluster {
         }
         topology = ClusterTopology(
             cluster: Self.id, nodes: nodes,
-            placements: try Placement.spread(shardCount: shards, replicas: count, nodes: nodes),
+            placements: try ShardPlacement.spread(shardCount: shards, replicas: count, nodes: nodes),
             slots: SlotMap(shardCount: shards, largest: Population.generate().largest))
     }
 
@@ -233,7 +233,7 @@ private final class Server: SecureConnectionDelegate {
             }
             let end = feeds.end(of: shard)
             for _ in 0..<behaviour.backlog {
-                let lines = [UInt8](repeating: 0, count: FeedFrame.maximumLines * FeedLine.size)
+                let lines = [UInt8](repeating: 0, count: FeedFrame.maximumLines * PaymentNotification.size)
                 FeedFrame.encode(request: header.request, shard: shard, next: end, lines: lines, into: &writer)
                 let subscriber = NIOLoopBound(connection, eventLoop: connectionLoop(connection))
                 counts.subscriber.withLock { $0 = subscriber }
@@ -268,7 +268,7 @@ private final class Server: SecureConnectionDelegate {
 
     /// The banks respond to the payments that are reserved.
     private func askBanks(_ submit: Submit, _ decisions: [Decision]) {
-        var lines: [FeedLine] = []
+        var lines: [PaymentNotification] = []
         for (slot, decision) in decisions.enumerated() where decision.outcome == .reserved {
             let payment = submit[slot]
             let reason = successors.contains(payment.id) ? nil : behaviour.firstAnswer
@@ -276,7 +276,7 @@ private final class Server: SecureConnectionDelegate {
             end.outcomeCode = (reason ?? .accepted).rawValue
             end.statusCode = SubmitStatus.decided.rawValue
             let yes = payment.kind == .sign ? payment.accepting(agreement: 77) : payment.accepting
-            lines.append(FeedLine(end, reason.map { payment.rejecting($0) } ?? yes))
+            lines.append(PaymentNotification(end, reason.map { payment.rejecting($0) } ?? yes))
         }
         guard let time = behaviour.bankTime, !lines.isEmpty else { return }
         let loop = MultiThreadedEventLoopGroup.currentEventLoop!
@@ -286,7 +286,7 @@ private final class Server: SecureConnectionDelegate {
     }
 
     /// Notifies all subscribers of the shard. So a load with several certificates receives each line several times.
-    private func tell(_ lines: [FeedLine], of shard: ShardID) {
+    private func tell(_ lines: [PaymentNotification], of shard: ShardID) {
         for line in lines { decided[line.payment.id]?.outcomeCode = line.decision.outcomeCode }
         let bytes = lines.withUnsafeBytes { Array($0) }
         feeds.frames[shard, default: []].append(bytes)

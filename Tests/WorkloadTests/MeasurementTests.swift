@@ -142,9 +142,9 @@ struct MeasurementTests {
             let decision = Decision(
                 outcome: .accepted, status: .decided, slot: 0, window: WindowID(1), index: LogIndex(1),
                 shard: ShardID(1), ledgerTime: WallTime(Clocks.wall().rawValue - milliseconds * 1_000))
-            let line = FeedLine(decision, payment(17, 2, 5, sequence: 1))
+            let line = PaymentNotification(decision, payment(17, 2, 5, sequence: 1))
             return .received(
-                FeedPart(
+                NotificationBatch(
                     shard: ShardID(1), lines: Array(repeating: line, count: count), next: Ordinal(1), isExpired: false))
         }
         let meter = FeedMeter()
@@ -161,16 +161,16 @@ struct MeasurementTests {
 
     @Test("the journal of a subscriber says for whom it was notified of a payment")
     func recorded() throws {
-        func line(_ outcome: Outcome, _ sequence: UInt64) -> FeedLine {
+        func line(_ outcome: Outcome, _ sequence: UInt64) -> PaymentNotification {
             let decision = Decision(
                 outcome: outcome, status: .decided, slot: 3, window: WindowID(1), index: LogIndex(7),
                 shard: ShardID(2), ledgerTime: WallTime(5))
-            return FeedLine(decision, payment(17, 18, 5, sequence: sequence, instructing: 1))
+            return PaymentNotification(decision, payment(17, 18, 5, sequence: sequence, instructing: 1))
         }
         let path = "/tmp/suanpan-recorded-\(getpid()).journal"
         defer { unlink(path) }
         let journal = try FeedJournal(path: path)
-        let part = FeedPart(
+        let part = NotificationBatch(
             shard: ShardID(2), lines: [line(.accepted, 8), line(.amountZero, 9)], next: Ordinal(2), isExpired: false)
         journal.receive(part, for: [ParticipantID(1), ParticipantID(17)])
         journal.receive(part, for: [ParticipantID(18)])
@@ -188,7 +188,8 @@ struct MeasurementTests {
         let second = try FeedJournal(path: path)
         second.receive(part, at: 3, for: [ParticipantID(18)])
         second.receive(
-            FeedPart(shard: ShardID(2), lines: [], next: .zero, isExpired: false, lostAfter: WallTime(4)), at: 3,
+            NotificationBatch(shard: ShardID(2), lines: [], next: .zero, isExpired: false, lostAfter: WallTime(4)),
+            at: 3,
             for: [ParticipantID(18)])
         try second.finish()
         #expect(LoadRunnerTests.lines(path).allSatisfy { $0.hasSuffix(",\"subscriber\":3}") })

@@ -131,7 +131,7 @@ struct SuanpanClientTests {
         _ = try await batches.next()
         // Longer than the silence after which the client leaves a node.
         try await Task.sleep(for: .seconds(4))
-        #expect(try cluster.unsentBytes() > frames / 2 * FeedFrame.maximumLines * FeedLine.size)
+        #expect(try cluster.unsentBytes() > frames / 2 * FeedFrame.maximumLines * PaymentNotification.size)
         for _ in 1..<frames { #expect(try await batches.next()?.events.count == FeedFrame.maximumLines) }
         #expect(try await batches.next()?.events.isEmpty == true, "nothing comes twice")
         client.close()

@@ -32,13 +32,14 @@ extension SuanpanClient {
     /// - Returns: `nil` if neither has the payment any more. Then the refund must be marked as unverified.
     /// - Throws: `RefundRefusal` or `ClientError`.
     package func refundable(
-        _ id: TransactionID, isMeant: (FeedLine) async throws -> Bool, archived: () async throws -> FeedLine?
+        _ id: TransactionID, isMeant: (PaymentNotification) async throws -> Bool,
+        archived: () async throws -> PaymentNotification?
     ) async throws -> Instruction? {
-        let line: FeedLine
+        let line: PaymentNotification
         do {
             let status = try await payment(id)
             guard let status, let record = status.instruction else { throw RefundRefusal.notAccepted(status?.decision) }
-            line = FeedLine(status.decision, record)
+            line = PaymentNotification(status.decision, record)
         } catch ClientError.outcomeUnknown(.expired) {
             guard let kept = try await archived() else { return nil }
             line = kept

@@ -12,10 +12,18 @@ package struct CentralBank: Codable, Hashable, Sendable {
         package let participant: ParticipantID
         package let currency: UInt16
         /// In minor units.
-        package fileprivate(set) var money: Int128 = 0
+        package fileprivate(set) var balance: Int128 = 0
         /// The sums of all bookings.
         package fileprivate(set) var net: Int128 = 0
         package fileprivate(set) var due: Int128 = 0
+
+        private enum CodingKeys: String, CodingKey {
+            case participant
+            case currency
+            case balance = "money"
+            case net
+            case due
+        }
     }
 
     /// A settled window.
@@ -153,9 +161,9 @@ package struct CentralBank: Codable, Hashable, Sendable {
             let index = changed.add(position.net + position.due, to: position.participant, position.currency)
             changed.accounts[index].net += position.net
             changed.accounts[index].due += position.due
-            let money = changed.accounts[index].money
-            guard money >= 0 else {
-                throw .overdrawn(position.participant, by: Money(-money, currency: position.currency))
+            let balance = changed.accounts[index].balance
+            guard balance >= 0 else {
+                throw .overdrawn(position.participant, by: Money(-balance, currency: position.currency))
             }
             let isShort = behaviour.short.contains(position.participant)
             if isShort, position.due > 0 { inDefault.insert(position.participant) }
@@ -170,8 +178,8 @@ package struct CentralBank: Codable, Hashable, Sendable {
     }
 
     /// What the settlement agent holds for a direct participant, in minor units.
-    package func money(of participant: ParticipantID) -> Int128 {
-        accounts.first { $0.participant == participant }?.money ?? 0
+    package func balance(of participant: ParticipantID) -> Int128 {
+        accounts.first { $0.participant == participant }?.balance ?? 0
     }
 
     /// Whether the next reply is lost. The lost ones are spread evenly, beginning with the first.
@@ -187,7 +195,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
         if index == accounts.count || accounts[index].participant != participant {
             accounts.insert(Account(participant: participant, currency: currency), at: index)
         }
-        accounts[index].money += amount
+        accounts[index].balance += amount
         return index
     }
 }

@@ -117,7 +117,7 @@ package struct StatementCollector: Sendable {
     }
 
     /// Takes the payments of this window. Deposits and withdrawals are in no window, and some signings pay nothing.
-    package mutating func receive(_ lines: [FeedLine]) {
+    package mutating func receive(_ lines: [PaymentNotification]) {
         for line in lines {
             guard line.decision.outcomeCode == Outcome.accepted.rawValue,
                 line.payment.kind?.isPayment == true, line.payment.amount > 0

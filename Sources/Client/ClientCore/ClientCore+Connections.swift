@@ -140,8 +140,8 @@ extension ClientCore {
     /// The backoff after this many failures in a row. It doubles each time and varies randomly by a quarter.
     mutating func backoff(_ failures: Int, atMost limit: MonotonicTime.Span? = nil) -> MonotonicTime.Span {
         let longest = (limit ?? configuration.backoffMaximum).nanoseconds
-        let duplicated = configuration.backoffMinimum.nanoseconds << UInt64(min(max(failures - 1, 0), 10))
-        let span = min(duplicated, longest)
+        let exponential = configuration.backoffMinimum.nanoseconds << UInt64(min(max(failures - 1, 0), 10))
+        let span = min(exponential, longest)
         return MonotonicTime.Span(nanoseconds: span - span / 8 + random.below(max(span / 4, 1)))
     }
 

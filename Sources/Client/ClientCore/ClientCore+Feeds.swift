@@ -138,7 +138,7 @@ extension ClientCore {
         else { return fail(connection) }
         (streams[at].subscription.next, streams[at].subscription.epoch) = (frame.next, frame.epoch)
         streams[at].failures = 0
-        let part = FeedPart(
+        let part = NotificationBatch(
             shard: frame.shard, lines: frame.lines, next: frame.next, isExpired: frame.isExpired, epoch: frame.epoch,
             lostAfter: frame.lostAfter)
         out.feeds.append((streams[at].token, .received(part)))

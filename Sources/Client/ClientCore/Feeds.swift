@@ -33,7 +33,7 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Moves the cursor past what was received. Keep it together with what you have booked.
-    package mutating func pass(_ part: FeedPart) { set(part.shard, to: part.next, in: part.epoch) }
+    package mutating func pass(_ part: NotificationBatch) { set(part.shard, to: part.next, in: part.epoch) }
 
     package mutating func set(_ shard: ShardID, to ordinal: Ordinal, in epoch: Epoch) {
         guard next.indices.contains(Int(shard.rawValue) - 1) else { return }
@@ -69,10 +69,10 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// What a subscription has received from one shard.
-package struct FeedPart: Sendable {
+package struct NotificationBatch: Sendable {
     package var shard: ShardID
     /// In the order of the shard's log. Often empty: then the subscriber only learns how far the node has looked.
-    package var lines: [FeedLine]
+    package var lines: [PaymentNotification]
     /// Everything below this ordinal has been delivered.
     package var next: Ordinal
     /// Payments below `next` may be missing, because the cluster no longer keeps their day.
@@ -83,7 +83,7 @@ package struct FeedPart: Sendable {
     package var lostAfter: WallTime?
 
     package init(
-        shard: ShardID, lines: [FeedLine], next: Ordinal, isExpired: Bool, epoch: Epoch = .zero,
+        shard: ShardID, lines: [PaymentNotification], next: Ordinal, isExpired: Bool, epoch: Epoch = .zero,
         lostAfter: WallTime? = nil
     ) {
         self.epoch = epoch
@@ -96,7 +96,7 @@ package struct FeedPart: Sendable {
 }
 
 package enum FeedEvent: Sendable {
-    case received(FeedPart)
+    case received(NotificationBatch)
     /// The subscription has ended. It would be refused again.
     case refused(Refusal)
 }

@@ -9,7 +9,7 @@ public struct EventBatch: Sendable {
     public let shard: ShardID
     /// Each has a `payment` and its `decision`. Each shard sends a batch at once, and then at least every second, so
     /// this is often empty.
-    public let events: [FeedLine]
+    public let events: [PaymentNotification]
     /// Where to resume after this batch, in all shards. Store it atomically with what you book from the batch: then you
     /// book each event exactly once.
     public let cursor: FeedCursor
@@ -51,7 +51,7 @@ extension SuanpanClient {
 /// The sequence ends without an error when its task is cancelled or the client is closed.
 public struct EventStream: AsyncSequence, Sendable {
     fileprivate typealias Producer = NIOThrowingAsyncSequenceProducer<
-        FeedPart, any Error, NIOAsyncSequenceProducerBackPressureStrategies.HighLowWatermark, Demand
+        NotificationBatch, any Error, NIOAsyncSequenceProducerBackPressureStrategies.HighLowWatermark, Demand
     >
 
     let client: SuanpanClient

@@ -137,7 +137,7 @@ struct Envelope<Head: WireValue> {
     static func bytes(_ head: Head, of map: ClusterMap) -> Slab {
         var writer = WireWriter()
         writer.u64(magic)
-        writer.u32(Layout.formatVersion)
+        writer.u32(FileFormat.formatVersion)
         writer.u32(0)
         map.topology.cluster.encode(into: &writer)
         writer.u64(map.founding)
@@ -158,7 +158,7 @@ struct Envelope<Head: WireValue> {
         guard slab.count >= end, slab.bytes.loadUnaligned(as: UInt64.self) == Self.magic,
             word(end - 4) == crc32c(UnsafeRawBufferPointer(rebasing: slab.bytes[..<(end - 4)]))
         else { throw .damaged(name) }
-        guard word(8) == Layout.formatVersion else { throw .otherVersion(name) }
+        guard word(8) == FileFormat.formatVersion else { throw .otherVersion(name) }
         var reader = WireReader(UnsafeRawBufferPointer(rebasing: slab.bytes[16..<end - 4]))
         do throws(WireError) {
             cluster = try ClusterID(decoding: &reader)

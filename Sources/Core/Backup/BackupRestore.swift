@@ -3,8 +3,8 @@ import SuanpanGrowth
 import SuanpanLogStore
 import SuanpanWire
 
-/// The step `.restore` of a `Recovery`: gives one replica the data of a backup that it lacks. The node says what it
-/// wants next.
+/// The step `.restore` of a `DisasterRecovery`: gives one replica the data of a backup that it lacks. The node says
+/// what it wants next.
 ///
 /// ```
 ///   checkpoint, if the replica is behind it ──▶ entries ──▶ older entries of the kept days ──▶ runs ──▶ done
@@ -34,7 +34,7 @@ package struct BackupRestore {
     private var beginnings: [BackupPart: Int] = [:]
 
     /// - Parameter epoch: the epoch of the disaster recovery's plan.
-    package init(_ source: Recovery.Source, epoch: Epoch, from backup: VerifiedBackup) {
+    package init(_ source: DisasterRecovery.Source, epoch: Epoch, from backup: VerifiedBackup) {
         (store, cluster) = (backup.store, backup.content.map.topology.cluster)
         history = store.history(of: source.shard)!
         base = history.bases(among: store.bases)[0]

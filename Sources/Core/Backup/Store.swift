@@ -122,7 +122,7 @@ package struct VerifiedBackup {
     /// The sorted runs that were checked, with the digest at their start.
     private var runs: [RunName: UInt64] = [:]
 
-    package var content: Recovery.Backup { Recovery.Backup(map: map, ends: shards.map(\.end)) }
+    package var content: DisasterRecovery.Backup { DisasterRecovery.Backup(map: map, ends: shards.map(\.end)) }
 
     package init(_ files: any BackupFiles, cluster: ClusterID? = nil) throws(Problems) {
         do { store = try Store(files, cluster: cluster) } catch { throw Problems(all: [error]) }

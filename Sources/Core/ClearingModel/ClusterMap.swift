@@ -57,7 +57,7 @@ public struct ClusterMap: Hashable, Sendable {
     public var topology: ClusterTopology
     /// The placements at the founding. They give each shard its first members, and the directory its room for
     /// participants.
-    public var firstPlacements: [Placement]
+    public var firstPlacements: [ShardPlacement]
     /// The last incarnation that each node was given, in ascending order. Dropped nodes stay here.
     public var incarnations: [ReplicaID]
     /// The nodes that are being decommissioned, in ascending order.

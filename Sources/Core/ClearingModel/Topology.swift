@@ -28,7 +28,7 @@ public struct TopologyNode: Hashable, Sendable {
 }
 
 /// The nodes that hold the replicas of one group. The first one is the preferred leader.
-public struct Placement: Hashable, Sendable {
+public struct ShardPlacement: Hashable, Sendable {
     public var shard: ShardID
     public var nodes: [NodeID]
     public init(shard: ShardID, nodes: [NodeID]) {
@@ -44,7 +44,7 @@ public struct ClusterTopology: Hashable, Sendable {
     /// In ascending order of ids.
     public var nodes: [TopologyNode]
     /// The directory comes first, then the clearing shards in order: `placements[shard.rawValue]`.
-    public var placements: [Placement]
+    public var placements: [ShardPlacement]
     public var slots: SlotMap
     public var calendar: ClearingCalendar
     /// Number of closed business days whose payments the nodes keep. It never changes.
@@ -53,7 +53,7 @@ public struct ClusterTopology: Hashable, Sendable {
     public var distances: [CityDistance]
 
     public init(
-        cluster: ClusterID, nodes: [TopologyNode], placements: [Placement], slots: SlotMap,
+        cluster: ClusterID, nodes: [TopologyNode], placements: [ShardPlacement], slots: SlotMap,
         calendar: ClearingCalendar = ClearingCalendar(), retainedDays: Int = Limits.usualRetainedDays,
         distances: [CityDistance] = []
     ) {
@@ -68,7 +68,7 @@ public struct ClusterTopology: Hashable, Sendable {
 
     public var shardCount: Int { placements.count - 1 }
     public func node(_ id: NodeID) -> TopologyNode? { nodes.first { $0.id == id } }
-    public func placement(of shard: ShardID) -> Placement? {
+    public func placement(of shard: ShardID) -> ShardPlacement? {
         Int(shard.rawValue) < placements.count ? placements[Int(shard.rawValue)] : nil
     }
 
@@ -141,13 +141,13 @@ public struct PlacementError: Error, Hashable, Sendable, CustomStringConvertible
     fileprivate init(_ text: String) { description = text }
 }
 
-extension Placement {
+extension ShardPlacement {
     /// Spreads each group's replicas over cities, then data centres, then nodes, and the leaders evenly over nodes.
     ///
     /// Deterministic; O(shards × nodes²). The directory comes first in the result.
     public static func spread(
         shardCount: Int, replicas: Int, nodes: [TopologyNode]
-    ) throws(PlacementError) -> [Placement] {
+    ) throws(PlacementError) -> [ShardPlacement] {
         guard replicas % 2 == 1, replicas >= 1, replicas <= Limits.maximumReplicas else {
             throw PlacementError(
                 "\(replicas) replicas are not possible: choose an odd number from 1 to \(Limits.maximumReplicas)")
@@ -176,7 +176,7 @@ extension Placement {
             for index in chosen { held[index] += 1 }
             // The directory's leader is not counted, so that the leaders of clearing shards are spread evenly.
             if shard > 0 { led[chosen[0]] += 1 }
-            return Placement(shard: ShardID(UInt16(shard)), nodes: chosen.map { nodes[$0].id })
+            return ShardPlacement(shard: ShardID(UInt16(shard)), nodes: chosen.map { nodes[$0].id })
         }
     }
 }

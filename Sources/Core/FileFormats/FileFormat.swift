@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanWire
 
 /// Sizes, magic numbers and small helpers for all file formats. docs/reference/log.md describes these formats.
-public enum Layout {
+public enum FileFormat {
     @inlinable public static var alignment: Int { Limits.batchAlignment }
     /// A device loses at least this many bytes at a time.
     public static let sector = 512
@@ -59,6 +59,6 @@ extension ByteSink where Self: ~Copyable {
 
 extension ClusterID {
     package init(_ bytes: UnsafeRawBufferPointer, _ offset: Int) {
-        self.init(high: Layout.load(bytes, offset), low: Layout.load(bytes, offset + 8))
+        self.init(high: FileFormat.load(bytes, offset), low: FileFormat.load(bytes, offset + 8))
     }
 }

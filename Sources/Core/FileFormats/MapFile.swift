@@ -5,7 +5,7 @@ import SuanpanWire
 /// damaged block loses nothing. docs/reference/log.md describes the bytes.
 package struct MapFile: Hashable, Sendable {
     /// No file is larger.
-    package static let maximumBytes = 2 * (Limits.maximumSectionBytes + Layout.alignment)
+    package static let maximumBytes = 2 * (Limits.maximumSectionBytes + FileFormat.alignment)
     private static let magic: UInt64 = 0x3150_414D_4E41_5553  // "SUANMAP1"
 
     package var map: ClusterMap
@@ -22,28 +22,28 @@ package struct MapFile: Hashable, Sendable {
         map.encode(into: &body)
         var writer = WireWriter()
         writer.u64(Self.magic)
-        writer.u32(Layout.formatVersion)
+        writer.u32(FileFormat.formatVersion)
         writer.u32(isPrepared ? 1 : 0)
         writer.u32(UInt32(body.count))
         writer.bytes += body.bytes
         writer.u32(writer.checksum(from: 0))
-        writer.zeros((Layout.alignment - writer.count % Layout.alignment) % Layout.alignment)
+        writer.zeros((FileFormat.alignment - writer.count % FileFormat.alignment) % FileFormat.alignment)
         return writer.bytes + writer.bytes
     }
 
     /// Reads the first undamaged half. `nil` if there is none, or it has another format version.
     package init?(_ bytes: UnsafeRawBufferPointer) {
         let half = bytes.count / 2
-        guard let file = Self.read(Layout.slice(bytes, 0, half)) ?? Self.read(Layout.slice(bytes, half, half))
+        guard let file = Self.read(FileFormat.slice(bytes, 0, half)) ?? Self.read(FileFormat.slice(bytes, half, half))
         else { return nil }
         self = file
     }
 
     private static func read(_ bytes: UnsafeRawBufferPointer) -> MapFile? {
         var reader = WireReader(bytes)
-        guard (try? reader.u64()) == magic, (try? reader.u32()) == Layout.formatVersion,
+        guard (try? reader.u64()) == magic, (try? reader.u32()) == FileFormat.formatVersion,
             let flag = try? reader.u32(), let length = try? reader.u32(), let body = try? reader.raw(Int(length)),
-            (try? reader.u32()) == crc32c(Layout.slice(bytes, 0, 20 + body.count)),
+            (try? reader.u32()) == crc32c(FileFormat.slice(bytes, 0, 20 + body.count)),
             let map = try? ClusterMap.decode(body)
         else { return nil }
         return MapFile(map, isPrepared: flag == 1)

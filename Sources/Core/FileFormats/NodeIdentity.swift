@@ -23,7 +23,7 @@ public struct NodeIdentity: Hashable, Sendable {
 
     /// The bytes of the identity file: two copies of the same block, with the last generation.
     package func identityFile(generation: UInt64) -> [UInt8] {
-        let block = FileHeader(magic: Layout.identityMagic, owner: self, number: generation).encoded()
+        let block = FileHeader(magic: FileFormat.identityMagic, owner: self, number: generation).encoded()
         return block + block
     }
 
@@ -36,7 +36,7 @@ public struct NodeIdentity: Hashable, Sendable {
 
     package init(_ bytes: UnsafeRawBufferPointer, _ offset: Int) {
         cluster = ClusterID(bytes, offset)
-        replica = ReplicaID(node: Layout.id(bytes, offset + 16), incarnation: Layout.id(bytes, offset + 20))
+        replica = ReplicaID(node: FileFormat.id(bytes, offset + 16), incarnation: FileFormat.id(bytes, offset + 20))
     }
 }
 
@@ -44,9 +44,9 @@ public struct NodeIdentity: Hashable, Sendable {
 package struct FileHeader {
     package static let bytes = 4_096
 
-    /// `Layout.segmentMagic` or `Layout.identityMagic`.
+    /// `FileFormat.segmentMagic` or `FileFormat.identityMagic`.
     package var magic: UInt64
-    package var version = Layout.formatVersion
+    package var version = FileFormat.formatVersion
     package var owner: NodeIdentity
     /// The number of the segment, or the last generation.
     package var number: UInt64
@@ -64,7 +64,7 @@ package struct FileHeader {
         var writer = WireWriter(reserving: Self.bytes)
         writer.u64(magic)
         writer.u32(version)
-        writer.u32(magic == Layout.segmentMagic ? UInt32(Layout.alignment) : 0)
+        writer.u32(magic == FileFormat.segmentMagic ? UInt32(FileFormat.alignment) : 0)
         owner.encode(into: &writer)
         writer.u64(number)
         writer.u64(UInt64(size))
@@ -78,19 +78,19 @@ package struct FileHeader {
 extension FileHeader {
     /// Reads a header. Returns `nil` if the header is damaged.
     package init?(_ bytes: UnsafeRawBufferPointer, magic: UInt64) {
-        guard bytes.count >= 64, Layout.load(bytes, 0, UInt64.self) == magic,
-            Layout.isIntact(Layout.slice(bytes, 0, 64))
+        guard bytes.count >= 64, FileFormat.load(bytes, 0, UInt64.self) == magic,
+            FileFormat.isIntact(FileFormat.slice(bytes, 0, 64))
         else { return nil }
         self.magic = magic
-        version = Layout.load(bytes, 8)
+        version = FileFormat.load(bytes, 8)
         owner = NodeIdentity(bytes, 16)
-        number = Layout.load(bytes, 40)
-        size = Int(truncatingIfNeeded: Layout.load(bytes, 48, UInt64.self))
+        number = FileFormat.load(bytes, 40)
+        size = Int(truncatingIfNeeded: FileFormat.load(bytes, 48, UInt64.self))
     }
 
     /// Reads the first undamaged copy in an identity file.
     package init?(identityFile bytes: UnsafeRawBufferPointer) {
-        let magic = Layout.identityMagic
+        let magic = FileFormat.identityMagic
         let second = UnsafeRawBufferPointer(rebasing: bytes.dropFirst(Self.bytes))
         guard let header = FileHeader(bytes, magic: magic) ?? FileHeader(second, magic: magic) else { return nil }
         self = header

@@ -7,7 +7,7 @@ import SuanpanWire
 ///   survey ──▶ confirm ──▶ every survivor takes the epoch's map ──▶ choose ──▶ restore ──▶ lead ──▶ done
 /// ```
 /// Nothing is changed before `confirm`. If it is interrupted later, the next recovery begins another epoch.
-package struct Recovery: Sendable {
+package struct DisasterRecovery: Sendable {
     /// What a verified backup has.
     package struct Backup: Hashable, Sendable {
         /// Its newest map, with the highest incarnations that any of its logs names.

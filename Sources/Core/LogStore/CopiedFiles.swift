@@ -21,7 +21,7 @@ extension LoadedCheckpoint {
 
     /// Where the first memtable starts, and the digest of the index there. All before is in sorted runs.
     package var border: (ordinal: Ordinal, digest: UInt64) {
-        index.count < 16 ? (.zero, 0) : (Layout.id(index.bytes, 0), Layout.load(index.bytes, 8))
+        index.count < 16 ? (.zero, 0) : (FileFormat.id(index.bytes, 0), FileFormat.load(index.bytes, 8))
     }
 }
 

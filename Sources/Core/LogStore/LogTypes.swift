@@ -196,7 +196,7 @@ package enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
             "\(file) was written by incarnation \(found) of this node, and the node is incarnation \(configured) now: "
                 + Self.anew
         case .unsupportedVersion(let version, let file):
-            "\(file) has format version \(version), this program reads \(Layout.formatVersion): "
+            "\(file) has format version \(version), this program reads \(FileFormat.formatVersion): "
                 + "start the node with the program version that wrote it"
         case .segmentsMissing(let incarnation):
             "the log of incarnation \(incarnation) was here, its segments are gone: bring the files back, or "

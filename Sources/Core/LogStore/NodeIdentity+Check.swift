@@ -17,7 +17,7 @@ extension NodeIdentity {
     /// Refuses a file of another cluster, node, incarnation or format version.
     func check(_ header: FileHeader, of file: FileName) throws(RecoveryError) {
         let found = header.owner
-        if header.version != Layout.formatVersion { throw .unsupportedVersion(header.version, file: file) }
+        if header.version != FileFormat.formatVersion { throw .unsupportedVersion(header.version, file: file) }
         if found.cluster != cluster { throw .foreignCluster(found: found.cluster, configured: cluster, file: file) }
         if found.replica.node != replica.node {
             throw .otherNode(found: found.replica.node, configured: replica.node, file: file)

@@ -8,11 +8,11 @@ extension NodeLog {
         let (waiter, lane) = disk.completed(completion.id)
         // After a failed write or sync, the log must not report anything as durable any more.
         guard !hasFailed else { return }
-        carryOn(waiter, completion.result, &events)
+        handleCompletion(waiter, completion.result, &events)
         if lane == .background { fillSpare() }
     }
 
-    private mutating func carryOn(
+    private mutating func handleCompletion(
         _ waiter: DiskRequests.Waiter, _ result: DiskCompletion.Result, _ events: inout [LogEvent]
     ) {
         switch waiter {

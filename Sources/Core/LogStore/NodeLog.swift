@@ -70,8 +70,9 @@ package struct NodeLog {
     /// Makes a log that has not used the disk yet. Call `recover` next.
     /// - Parameter shards: the shards that may ever have a replica on this node.
     package init(cluster: ClusterID, me: ReplicaID, shards: [ShardID], options: Options = Options()) {
-        precondition(options.segmentBytes % Layout.alignment == 0 && options.segmentBytes >= 16 * Layout.alignment)
-        precondition(options.segmentBytes <= 1 << 31 && options.batchBytes <= Layout.maximumBatchBytes / 2)
+        precondition(
+            options.segmentBytes % FileFormat.alignment == 0 && options.segmentBytes >= 16 * FileFormat.alignment)
+        precondition(options.segmentBytes <= 1 << 31 && options.batchBytes <= FileFormat.maximumBatchBytes / 2)
         precondition(shards.allSatisfy { Int($0.rawValue) < ShardSet.capacity })
         self.cluster = cluster
         self.me = me

@@ -158,17 +158,17 @@ package final class Scrubber {
         case .entries(let segment, var entries, let areSingle):
             guard log.segments.info(of: segment) != nil else { return nil }
             if slab.count < range.count, !areSingle { return .entries(of: segment, entries, areSingle: true) }
-            var isWhole = true
+            var areAllIntact = true
             while let (shard, ref) = entries.first, ref.end <= range.upperBound {
                 entries.removeFirst()
                 let bytes = slab.bytes.dropFirst(Int(ref.offset) - range.lowerBound).prefix(Int(ref.length))
                 guard crc32c(UnsafeRawBufferPointer(rebasing: bytes)) != ref.checksum else { continue }
-                isWhole = false
+                areAllIntact = false
                 guard log.uses(ref, of: shard, in: segment) else { continue }
                 progress.damaged += 1
                 log.found(damaged: ref, of: shard, in: segment, &events)
             }
-            return entries.isEmpty ? nil : .entries(of: segment, entries, areSingle: areSingle && isWhole)
+            return entries.isEmpty ? nil : .entries(of: segment, entries, areSingle: areSingle && areAllIntact)
         case .header(let info):
             let header = CheckpointHeader(slab.bytes, cluster: log.cluster, shard: info.shard, index: info.index)
             guard let header, !header.sections.isEmpty else { return discard(info, &log, &events) }

@@ -53,7 +53,7 @@ package struct HardState: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// Consecutive log entries with the same term. The span starts at `firstIndex` and ends before the next span.
-package struct TermRun: Hashable, Sendable {
+package struct TermSpan: Hashable, Sendable {
     package var firstIndex: LogIndex
     package var term: Term
 
@@ -110,7 +110,7 @@ package struct RecoveredState: Sendable {
     /// Terms of the entries up to `lastIndex`, in ascending order. Term spans below the snapshot are ignored. If the
     /// log's term at `snapshotIndex` is not `snapshotTerm`, the snapshot has replaced the whole log, and the log is
     /// dropped.
-    package var termRuns: [TermRun]
+    package var termSpans: [TermSpan]
     /// Last entry of the log; equal to `snapshotIndex` if the log is empty.
     package var lastIndex: LogIndex
     /// Membership entries of the log after the snapshot, in ascending order.
@@ -123,7 +123,7 @@ package struct RecoveredState: Sendable {
 
     package init(
         hardState: HardState = .initial, membership: Membership, snapshotIndex: LogIndex = .zero,
-        snapshotTerm: Term = .zero, termRuns: [TermRun] = [], lastIndex: LogIndex = .zero,
+        snapshotTerm: Term = .zero, termSpans: [TermSpan] = [], lastIndex: LogIndex = .zero,
         configurationEntries: [(LogIndex, Membership)] = [], fence: Fence = [], holeIndex: LogIndex? = nil,
         guessed: [Range<LogIndex>] = []
     ) {
@@ -131,7 +131,7 @@ package struct RecoveredState: Sendable {
         self.membership = membership
         self.snapshotIndex = snapshotIndex
         self.snapshotTerm = snapshotTerm
-        self.termRuns = termRuns
+        self.termSpans = termSpans
         self.lastIndex = lastIndex
         self.configurationEntries = configurationEntries
         self.fence = fence

@@ -13,29 +13,29 @@ struct RaftLog: Sendable {
     private(set) var startTerm: Term
     private(set) var lastIndex: LogIndex
     /// The term spans in ascending order. The first one starts at `startIndex + 1`, unless the log is empty.
-    private var runs: Deque<TermRun>
+    private var spans: Deque<TermSpan>
     /// Consecutive entries up to `lastIndex`, or empty.
     private var cache = Deque<RaftEntry>()
     private(set) var cacheBytes = 0
 
-    init(startIndex: LogIndex, startTerm: Term, runs: [TermRun], lastIndex: LogIndex) {
+    init(startIndex: LogIndex, startTerm: Term, spans: [TermSpan], lastIndex: LogIndex) {
         precondition(lastIndex >= startIndex, "a log ends before its snapshot")
         self.startIndex = startIndex
         self.startTerm = startTerm
         self.lastIndex = lastIndex
-        self.runs = Deque()
+        self.spans = Deque()
         guard lastIndex > startIndex else { return }
-        for run in runs where run.firstIndex <= lastIndex {
-            if let last = self.runs.last {
-                precondition(run.firstIndex > last.firstIndex, "term runs out of order")
-                if run.firstIndex <= startIndex.next { self.runs.removeAll() }
+        for span in spans where span.firstIndex <= lastIndex {
+            if let last = self.spans.last {
+                precondition(span.firstIndex > last.firstIndex, "term spans out of order")
+                if span.firstIndex <= startIndex.next { self.spans.removeAll() }
             }
-            self.runs.append(TermRun(firstIndex: max(run.firstIndex, startIndex.next), term: run.term))
+            self.spans.append(TermSpan(firstIndex: max(span.firstIndex, startIndex.next), term: span.term))
         }
-        precondition(self.runs.first?.firstIndex == startIndex.next, "no term is known for the log's first entry")
+        precondition(self.spans.first?.firstIndex == startIndex.next, "no term is known for the log's first entry")
     }
 
-    var lastTerm: Term { runs.last?.term ?? startTerm }
+    var lastTerm: Term { spans.last?.term ?? startTerm }
 
     var cacheFirst: LogIndex { cache.first?.index ?? lastIndex.next }
 
@@ -43,13 +43,13 @@ struct RaftLog: Sendable {
     func term(at index: LogIndex) -> Term? {
         if index == startIndex { return startTerm }
         guard index > startIndex, index <= lastIndex else { return nil }
-        return runs[run(of: index)].term
+        return spans[span(of: index)].term
     }
 
     /// The position of the term span that contains `index`, which must be in the log.
-    private func run(of index: LogIndex) -> Int {
-        if let last = runs.last, last.firstIndex <= index { return runs.count - 1 }
-        return runs.partitionPoint { $0.firstIndex <= index } - 1
+    private func span(of index: LogIndex) -> Int {
+        if let last = spans.last, last.firstIndex <= index { return spans.count - 1 }
+        return spans.partitionPoint { $0.firstIndex <= index } - 1
     }
 
     /// The highest index up to `index` whose term is at most `term`. Two logs cannot agree after this index (Raft
@@ -58,9 +58,9 @@ struct RaftLog: Sendable {
         var index = min(index, lastIndex)
         if index == startIndex { return startTerm <= term ? index : index.previous }
         guard index > startIndex else { return index }
-        var position = run(of: index)
-        while runs[position].term > term {
-            index = runs[position].firstIndex.previous
+        var position = span(of: index)
+        while spans[position].term > term {
+            index = spans[position].firstIndex.previous
             if position == 0 { return index }
             position -= 1
         }
@@ -78,7 +78,7 @@ struct RaftLog: Sendable {
     mutating func append(_ entry: RaftEntry) {
         precondition(entry.index == lastIndex.next, "entries are appended without a gap")
         precondition(entry.term >= lastTerm, "terms in a log never fall")
-        if runs.last?.term != entry.term { runs.append(TermRun(firstIndex: entry.index, term: entry.term)) }
+        if spans.last?.term != entry.term { spans.append(TermSpan(firstIndex: entry.index, term: entry.term)) }
         cache.append(entry)
         cacheBytes += entry.payload.count
         lastIndex = entry.index
@@ -86,20 +86,20 @@ struct RaftLog: Sendable {
 
     /// Replaces the terms of the entries up to `index` by those in `known`. Later terms stay. If an entry in memory has
     /// another term than the log on disk, it is outdated: it leaves memory together with all entries before it.
-    mutating func correct(_ known: [TermRun], through index: LogIndex) {
+    mutating func correct(_ known: [TermSpan], through index: LogIndex) {
         let index = min(index, lastIndex)
         guard index > startIndex, let first = known.first else { return }
-        var corrected = runs.filter { $0.firstIndex < first.firstIndex }
-        for run in known where run.firstIndex <= index {
-            if run.firstIndex <= startIndex.next { corrected.removeAll() }
-            corrected.append(TermRun(firstIndex: max(run.firstIndex, startIndex.next), term: run.term))
+        var corrected = spans.filter { $0.firstIndex < first.firstIndex }
+        for span in known where span.firstIndex <= index {
+            if span.firstIndex <= startIndex.next { corrected.removeAll() }
+            corrected.append(TermSpan(firstIndex: max(span.firstIndex, startIndex.next), term: span.term))
         }
         if index < lastIndex, let term = term(at: index.next) {
-            if corrected.last?.term != term { corrected.append(TermRun(firstIndex: index.next, term: term)) }
-            corrected += runs.filter { $0.firstIndex > index.next }
+            if corrected.last?.term != term { corrected.append(TermSpan(firstIndex: index.next, term: term)) }
+            corrected += spans.filter { $0.firstIndex > index.next }
         }
         precondition(corrected.first?.firstIndex == startIndex.next, "no term is known for the log's first entry")
-        runs = corrected
+        spans = corrected
         if let replaced = cache.last(where: { term(at: $0.index) != $0.term })?.index {
             while let first = cache.first, first.index <= replaced { dropFirstCached() }
         }
@@ -108,7 +108,7 @@ struct RaftLog: Sendable {
     mutating func truncate(from index: LogIndex) {
         precondition(index > startIndex && index <= lastIndex, "truncation outside the log")
         while let last = cache.last, last.index >= index { dropLastCached() }
-        while let last = runs.last, last.firstIndex >= index { runs.removeLast() }
+        while let last = spans.last, last.firstIndex >= index { spans.removeLast() }
         lastIndex = index.previous
     }
 
@@ -117,14 +117,14 @@ struct RaftLog: Sendable {
         guard index > startIndex else { return }
         guard let term = term(at: index) else { preconditionFailure("compaction past the end of the log") }
         while let first = cache.first, first.index <= index { dropFirstCached() }
-        while runs.count > 1, runs[1].firstIndex <= index.next { runs.removeFirst() }
-        if index == lastIndex { runs.removeAll() } else { runs[0].firstIndex = index.next }
+        while spans.count > 1, spans[1].firstIndex <= index.next { spans.removeFirst() }
+        if index == lastIndex { spans.removeAll() } else { spans[0].firstIndex = index.next }
         startIndex = index
         startTerm = term
     }
 
     mutating func reset(to index: LogIndex, term: Term) {
-        self = RaftLog(startIndex: index, startTerm: term, runs: [], lastIndex: index)
+        self = RaftLog(startIndex: index, startTerm: term, spans: [], lastIndex: index)
     }
 
     /// Drops entries up to `limit` from memory, oldest first. Entries up to `matched` are always dropped; later ones

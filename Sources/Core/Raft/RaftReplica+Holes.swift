@@ -57,7 +57,7 @@ extension RaftReplica {
 
     /// Replaces the guesses of log replay by what the log knows now.
     package mutating func correct(_ known: RecoveredState) {
-        log.correct(known.termRuns, through: known.lastIndex)
+        log.correct(known.termSpans, through: known.lastIndex)
         guessed = fence.contains(.noCampaign) ? known.guessed : []
         memberships.correct(known.configurationEntries, through: known.lastIndex)
         membershipChanged()

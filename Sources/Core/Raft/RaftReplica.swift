@@ -134,12 +134,12 @@ package struct RaftReplica: Sendable {
         self.me = me
         self.preferred = preferred
         // A snapshot of another leader may have replaced the log, while the truncation did not reach the disk.
-        let atStart = recovered.termRuns.last { $0.firstIndex <= start }?.term
+        let atStart = recovered.termSpans.last { $0.firstIndex <= start }?.term
         let differs = atStart != nil && atStart != recovered.snapshotTerm
         let replaced = start > .zero && recovered.lastIndex > start && differs
         let end = replaced ? start : recovered.lastIndex
         log = RaftLog(
-            startIndex: start, startTerm: recovered.snapshotTerm, runs: replaced ? [] : recovered.termRuns,
+            startIndex: start, startTerm: recovered.snapshotTerm, spans: replaced ? [] : recovered.termSpans,
             lastIndex: end)
         staleTailFrom = replaced ? start.next : nil
         memberships = MembershipHistory(

@@ -67,7 +67,7 @@ public struct Subscribe: ClientMessage, Hashable {
 }
 
 /// The notification of one payment. In memory it has the same bytes as in a frame.
-public struct FeedLine: Hashable, Sendable {
+public struct PaymentNotification: Hashable, Sendable {
     public static let size = Decision.size + Instruction.size
 
     /// The outcome, and where and when it was decided. The status is always `decided`.
@@ -106,7 +106,7 @@ public struct FeedFrame {
         guard count <= maximumLines else { throw .invalid(field: "feed lines", value: UInt64(count)) }
         let (epoch, next): (Epoch, Ordinal) = (try reader.id(), try reader.id())
         let lostAfter = status & 2 == 0 ? nil : WallTime(try reader.u64())
-        let bytes = try reader.raw(count * FeedLine.size)
+        let bytes = try reader.raw(count * PaymentNotification.size)
         try reader.expectEnd()
         return FeedFrame(
             shard: shard, isExpired: status & 1 != 0, lostAfter: lostAfter, next: next, epoch: epoch, count: count,
@@ -114,9 +114,9 @@ public struct FeedFrame {
     }
 
     /// Copies of the lines.
-    public var lines: [FeedLine] {
+    public var lines: [PaymentNotification] {
         if count == 0 { return [] }
-        return [FeedLine](unsafeUninitializedCapacity: count) { lines, initialized in
+        return [PaymentNotification](unsafeUninitializedCapacity: count) { lines, initialized in
             UnsafeMutableRawBufferPointer(lines).copyMemory(from: bytes)
             initialized = count
         }
@@ -128,7 +128,7 @@ public struct FeedFrame {
         request: UInt64, shard: ShardID, isExpired: Bool = false, lostAfter: WallTime? = nil, next: Ordinal,
         epoch: Epoch = .zero, lines: [UInt8], into writer: inout WireWriter
     ) {
-        let (count, rest) = lines.count.quotientAndRemainder(dividingBy: FeedLine.size)
+        let (count, rest) = lines.count.quotientAndRemainder(dividingBy: PaymentNotification.size)
         precondition(rest == 0 && count <= maximumLines, "a frame has up to 2,048 whole lines")
         writer.frame(.feed, request: request) { frame in
             frame.id(shard)

@@ -66,8 +66,8 @@ extension TopologyNode: WireStruct {
 }
 
 /// Only the nodes are written. The position in the list of placements gives the shard.
-extension Placement: WireStruct {
-    public static let blank = Placement(shard: .directory, nodes: [])
+extension ShardPlacement: WireStruct {
+    public static let blank = ShardPlacement(shard: .directory, nodes: [])
 
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.ids(&nodes, countAs: UInt8.self, "replicas", atMost: Limits.maximumReplicas)
@@ -83,14 +83,14 @@ extension Placement: WireStruct {
 /// The ranges of a generated map are short. A slot needs at most 4 bytes, and all slots together at most 16 KiB.
 extension SlotMap: WireValue {
     public func encode(into writer: inout WireWriter) {
-        var runs: [(length: UInt16, shard: ShardID)] = []
+        var ranges: [(length: UInt16, shard: ShardID)] = []
         for shard in shards {
-            if runs.last?.shard == shard { runs[runs.count - 1].length += 1 } else { runs.append((1, shard)) }
+            if ranges.last?.shard == shard { ranges[ranges.count - 1].length += 1 } else { ranges.append((1, shard)) }
         }
-        writer.u16(UInt16(runs.count))
-        for run in runs {
-            writer.u16(run.length)
-            writer.id(run.shard)
+        writer.u16(UInt16(ranges.count))
+        for range in ranges {
+            writer.u16(range.length)
+            writer.id(range.shard)
         }
         writer.u32(UInt32(pins.count))
         for pin in pins {

@@ -35,7 +35,7 @@ struct BankDesk {
     // MARK: - Requests
 
     /// - Parameter milliseconds: the time from the start of the banks.
-    mutating func receive(_ lines: [FeedLine], identity: Int, at milliseconds: UInt64) throws(Failure) {
+    mutating func receive(_ lines: [PaymentNotification], identity: Int, at milliseconds: UInt64) throws(Failure) {
         let seconds = Double(milliseconds) / 1_000
         for position in lines.indices {
             switch lines[position].decision.outcomeCode {
@@ -49,7 +49,7 @@ struct BankDesk {
 
     @inline(__always)
     private mutating func response(
-        _ line: FeedLine, lane: Int, at milliseconds: UInt64, _ seconds: Double
+        _ line: PaymentNotification, lane: Int, at milliseconds: UInt64, _ seconds: Double
     ) throws(Failure) {
         let request = line.payment
         var responses = behaviour.responses(to: request, at: seconds)
@@ -65,7 +65,7 @@ struct BankDesk {
     }
 
     /// The approval to a signing. The bank stores the agreement before it approves.
-    private func sign(_ line: FeedLine, _ responses: BankResponses) throws(Failure) -> Instruction {
+    private func sign(_ line: PaymentNotification, _ responses: BankResponses) throws(Failure) -> Instruction {
         var agreement = Agreement(signing: line.payment, at: line.decision)
         if let first = responses.first, first.reason == nil { agreement = try agreements.add(agreement) }
         return line.payment.accepting(agreement: agreement.number)

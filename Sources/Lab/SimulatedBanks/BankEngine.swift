@@ -86,7 +86,7 @@ final class BankEngine: ClientDriverOwner {
     }
 
     private func receive(
-        _ part: FeedPart, identity: Int, except others: Set<ParticipantID>, _ now: UInt64
+        _ part: NotificationBatch, identity: Int, except others: Set<ParticipantID>, _ now: UInt64
     ) throws(Failure) {
         guard phase == .subscribing || phase == .responding else { return }
         let lines = others.isEmpty ? part.lines : part.lines.filter { !others.contains($0.payment.authoriser ?? .none) }

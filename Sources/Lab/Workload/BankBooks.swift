@@ -20,14 +20,14 @@ package struct BankBooks: Sendable {
 
     /// Accepted payments that a bank has approved.
     package private(set) var authorised = 0
-    package private(set) var refunds: [FeedLine] = []
+    package private(set) var refunds: [PaymentNotification] = []
     private var windows: [UInt32: [ParticipantID: SettlementRow]] = [:]
     private var recent: [Booking] = []
 
     package init() {}
 
     /// - Parameter participants: those whom the subscription covers.
-    package mutating func book(_ lines: [FeedLine], for participants: Set<ParticipantID>) {
+    package mutating func book(_ lines: [PaymentNotification], for participants: Set<ParticipantID>) {
         if recent.count > 2 * Self.recentBookings { recent.removeFirst(Self.recentBookings) }
         for line in lines where line.payment.kind?.isPayment == true && line.payment.amount > 0 {
             let (payment, window, role) = (line.payment, line.decision.window.rawValue, line.role(of: participants))

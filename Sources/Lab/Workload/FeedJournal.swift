@@ -23,7 +23,7 @@ package final class FeedJournal: Sendable {
     /// - Parameters:
     ///   - subscriber: a number for each subscription.
     ///   - participants: those whom the subscription covers.
-    package func receive(_ part: FeedPart, at subscriber: Int = 0, for participants: Set<ParticipantID>) {
+    package func receive(_ part: NotificationBatch, at subscriber: Int = 0, for participants: Set<ParticipantID>) {
         state.withLock { state in
             let file = state.file
             if let time = part.lostAfter?.rawValue {
@@ -43,7 +43,7 @@ package final class FeedJournal: Sendable {
     package func finish() throws { try state.withLock { try $0.file.finish() } }
 }
 
-extension FeedLine {
+extension PaymentNotification {
     /// What these participants are in the payment. Only the instructing participant is notified of a rejected one.
     package func role(of participants: Set<ParticipantID>) -> FeedFilter {
         var role: FeedFilter = []

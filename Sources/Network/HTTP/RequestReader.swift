@@ -120,8 +120,8 @@ final class RequestReader: ChannelInboundHandler {
             if let admit = server.admit { bodyLimit = try admit(head) }
             if head.bodyLength ?? 0 > bodyLimit { throw tooLarge }
             guard waits else { return }
-            let goOn = HTTPResponseHead(version: .http1_1, status: .continue)
-            channel.writeAndFlush(HTTPServerResponsePart.head(goOn), promise: nil)
+            let continueHead = HTTPResponseHead(version: .http1_1, status: .continue)
+            channel.writeAndFlush(HTTPServerResponsePart.head(continueHead), promise: nil)
         } catch {
             // To skip a short body costs less than the caller's next handshake.
             if waits || head.bodyLength ?? .max > limits.bodyBytes { refuseAndEnd(error) } else { refusal = error }

@@ -91,11 +91,11 @@ extension SecureConnection {
     package func channelWritabilityChanged(context: ChannelHandlerContext) {
         guard context.channel.isWritable else { return }
         unsentReplies = 0
-        if !queue.isEmpty || phase == .closing { pump() } else { readOn() }
+        if !queue.isEmpty || phase == .closing { pump() } else { resumeReading() }
     }
 
     /// Reads again when the peer has read enough of its replies. Bytes that are held come first.
-    private func readOn() {
+    private func resumeReading() {
         applyReading()
         if isKeepingUp, !isQueued { resume() }
     }
@@ -199,7 +199,7 @@ extension SecureConnection {
         buffers.ciphertext.putBack(ciphertext)
         pumping = false
         guard phase != .closed else { return }
-        readOn()
+        resumeReading()
         if phase == .closing, queue.isEmpty { sendCloseNotify() }
     }
 

@@ -18,7 +18,7 @@ extension SuanpanClient {
     package func pastPayments<Collected>(
         of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID],
         into start: Collected, until isComplete: ((Collected) -> Bool)? = nil,
-        _ collect: (inout Collected, [FeedLine]) -> Void
+        _ collect: (inout Collected, [PaymentNotification]) -> Void
     ) async throws -> (collected: Collected, isExpired: Bool, cursor: FeedCursor) {
         var (collected, isExpired, cursor) = (start, false, FeedCursor.now(of: topology))
         for shard in shards { cursor[shard] = .zero }

@@ -27,7 +27,7 @@ package struct Recoverer: Sendable {
 
     /// - Parameter confirm: gets the plan before anything is changed. It throws an error to stop there.
     /// - Returns: what was done; `nil` = nothing was lost.
-    package func run(confirm: (Recovery.Plan) async throws -> Void) async throws -> Recovery.Plan? {
+    package func run(confirm: (DisasterRecovery.Plan) async throws -> Void) async throws -> DisasterRecovery.Plan? {
         let (probe, known) = (try NodeProbe(workspace), try workspace.topology())
         let state = try workspace.state()
         let files = backup.map(BackupDirectory.init)
@@ -44,7 +44,7 @@ package struct Recoverer: Sendable {
             content.map.topology.nodes = content.map.topology.nodes.map { known.node($0.id) ?? $0 }
             return content
         }
-        var recovery = Recovery(
+        var recovery = DisasterRecovery(
             nodes: known.nodes, lost: running == nil ? lost : gone, backup: saved, isForced: isForced,
             recorded: try workspace.centralBank().epoch, number: .random(in: 1 ... .max), now: Clocks.monotonic())
         var deadline: ContinuousClock.Instant?
@@ -109,7 +109,7 @@ package struct Recoverer: Sendable {
     }
 
     /// Says what the plan's table does not show.
-    private func warn(of plan: Recovery.Plan) async {
+    private func warn(of plan: DisasterRecovery.Plan) async {
         let nodes = (try? await admin.reports()) ?? []
         for source in plan.sources where !source.needsBackup {
             let node = nodes.first { $0.node == source.node.rawValue }
@@ -135,7 +135,7 @@ package struct Recoverer: Sendable {
     }
 
     /// - Parameter stopped: the stopped nodes of this machine whose data is still there.
-    private func text(of refusal: Recovery.Refusal, stopped: [NodeID]) -> String {
+    private func text(of refusal: DisasterRecovery.Refusal, stopped: [NodeID]) -> String {
         let reason: String
         switch refusal {
         case .silent(let nodes) where admin.processes == nil:

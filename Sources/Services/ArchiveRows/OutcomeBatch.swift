@@ -16,7 +16,7 @@ package struct OutcomeBatch: Sendable {
 
     package init(cursor: FeedCursor) { self.cursor = cursor }
 
-    package mutating func append(_ lines: [FeedLine]) {
+    package mutating func append(_ lines: [PaymentNotification]) {
         var rest = lines[...]
         while let first = rest.first?.decision {
             let run = rest.prefix { $0.decision.window == first.window }

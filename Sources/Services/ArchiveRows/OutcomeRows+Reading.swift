@@ -11,14 +11,14 @@ extension OutcomeRows {
     }
 
     /// The inverse of `csv`. `nil` if a row has an outcome or a kind that this version does not know.
-    package static func lines(_ csv: ArraySlice<UInt8>) -> [FeedLine]? {
+    package static func lines(_ csv: ArraySlice<UInt8>) -> [PaymentNotification]? {
         let rows = csv.split(separator: UInt8(ascii: "\n"))
         let lines = rows.compactMap(line)
         return lines.count == rows.count ? lines : nil
     }
 
     /// Reads one row. No field has a comma or a quote.
-    private static func line(_ row: ArraySlice<UInt8>) -> FeedLine? {
+    private static func line(_ row: ArraySlice<UInt8>) -> PaymentNotification? {
         var fields = row.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)[...]
         func text() -> String { String(decoding: fields.popFirst() ?? [], as: UTF8.self) }
         func number<Value: FixedWidthInteger>() -> Value { Value(truncatingIfNeeded: Int64(text()) ?? 0) }
@@ -64,6 +64,6 @@ extension OutcomeRows {
         case .gatewayPayment where amount != 0: (record.merchant, record.reference) = (payee | provider << 32, amount)
         default: break
         }
-        return FeedLine(decision, record)
+        return PaymentNotification(decision, record)
     }
 }

@@ -18,7 +18,7 @@ package struct OutcomeRows {
 
     private var end: UnsafeMutablePointer<UInt8>
 
-    static func csv(_ lines: ArraySlice<FeedLine>) -> [UInt8] {
+    static func csv(_ lines: ArraySlice<PaymentNotification>) -> [UInt8] {
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: lines.count * longest + 1) { buffer in
             let start = buffer.baseAddress!
             var rows = OutcomeRows(end: start)

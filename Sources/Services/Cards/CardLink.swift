@@ -11,7 +11,7 @@ import SuanpanWire
 package struct CardLink {
     package enum Input: Sendable {
         /// Notifications from the card network's subscription. The same one may arrive more than once.
-        case events([FeedLine])
+        case events([PaymentNotification])
         /// What the ledger says of an id.
         case decision(TransactionID, Decision)
         /// The ledger has lost the acceptance of this payment or refund, or the request of an open payment.
@@ -91,7 +91,7 @@ package struct CardLink {
 
     // MARK: - The ledger
 
-    private mutating func take(_ line: FeedLine) throws {
+    private mutating func take(_ line: PaymentNotification) throws {
         let (record, outcome) = (line.payment, line.decision.outcome)
         let isCardPayment = record.id.debtor == network && record.id.instructing != network
         if var row = try book.row(record.id) {

@@ -24,7 +24,7 @@ final class FXProvider: Sendable {
 
     /// What has arrived since the last transaction.
     private struct Input {
-        var lines: [FeedLine] = []
+        var lines: [PaymentNotification] = []
         var replies: [(ExchangeBook.Step, RecordResult)] = []
         var cursors: [ParticipantID: FeedCursor] = [:]
         var gaps: Set<ParticipantID> = []

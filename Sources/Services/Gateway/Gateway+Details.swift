@@ -9,7 +9,7 @@ import SuanpanWire
 /// What a payment's description needs besides its record and its message.
 extension Gateway {
     /// The lines of a member, with all that events and statements show.
-    func described(_ lines: [FeedLine], for party: ParticipantID) async throws -> [PaymentView] {
+    func described(_ lines: [PaymentNotification], for party: ParticipantID) async throws -> [PaymentView] {
         try await described(views(of: lines), for: party)
     }
 
@@ -58,7 +58,7 @@ extension Gateway {
         let missing = ids.subtracting(lines.map(\.payment.id)).map { FetchRequest($0) }
         if !missing.isEmpty, let client = members[party]?.client {
             for case .success(let reply) in await client.send(all: missing) {
-                if let record = reply.payment { lines.append(FeedLine(reply.decision, record)) }
+                if let record = reply.payment { lines.append(PaymentNotification(reply.decision, record)) }
             }
         }
         return Dictionary(try await views(of: lines).map { ($0.record.id, $0) }) { first, _ in first }

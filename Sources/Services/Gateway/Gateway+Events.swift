@@ -155,7 +155,9 @@ extension Gateway {
     }
 
     /// - Parameter agents: with them, each event has its ISO 20022 messages too.
-    private func encoded(_ lines: [FeedLine], for party: ParticipantID, _ agents: AgentDirectory?, areLost: Bool)
+    private func encoded(
+        _ lines: [PaymentNotification], for party: ParticipantID, _ agents: AgentDirectory?, areLost: Bool
+    )
         async throws -> [[UInt8]]
     {
         let calendar = reader.topology.calendar

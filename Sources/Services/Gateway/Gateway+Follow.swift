@@ -51,7 +51,7 @@ extension Gateway {
     }
 
     /// What the gateway itself responds to these requests to its members. The members respond to the others.
-    func responses(to requests: [FeedLine]) async -> [Instruction] {
+    func responses(to requests: [PaymentNotification]) async -> [Instruction] {
         let (members, views) = (members, try? await views(of: requests))
         return requests.indices.compactMap { at in
             let request = requests[at].payment

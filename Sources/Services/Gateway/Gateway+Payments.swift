@@ -72,7 +72,7 @@ extension Gateway {
     }
 
     /// The final outcome of a payment, if the inbox of this party has it.
-    func finalLine(of id: TransactionID, for party: ParticipantID) async throws -> FeedLine? {
+    func finalLine(of id: TransactionID, for party: ParticipantID) async throws -> PaymentNotification? {
         try await inbox.lines(of: party, sequences: [id.sequence]).first { $0.payment.id == id && $0.decision.isFinal }
     }
 
@@ -163,7 +163,7 @@ extension Gateway {
         guard let first = try? await client.payment(id.transaction)?.instruction else {
             return PaymentView(record, nil, message: nil, id: id)
         }
-        let message = try? await views(of: [FeedLine(decision, first)])[0].message
+        let message = try? await views(of: [PaymentNotification(decision, first)])[0].message
         guard id.names(first, message: message) else { throw Problem.collision }
         return PaymentView(first, decision, message: message, id: id)
     }

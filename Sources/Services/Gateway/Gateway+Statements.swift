@@ -34,7 +34,7 @@ struct BookedLines: Sendable {
     private let window: WindowID
     private let expected: Sums?
     /// The shards that may have more lines.
-    private var shards: [(id: ShardID, page: ArraySlice<FeedLine>, last: FeedLine?)]
+    private var shards: [(id: ShardID, page: ArraySlice<PaymentNotification>, last: PaymentNotification?)]
     /// The sums of the lines read so far.
     private(set) var sums: Sums
 
@@ -49,8 +49,8 @@ struct BookedLines: Sendable {
     }
 
     /// The next lines; `nil` after the last one.
-    mutating func next() async throws -> [FeedLine]? {
-        var lines: [FeedLine] = []
+    mutating func next() async throws -> [PaymentNotification]? {
+        var lines: [PaymentNotification] = []
         while lines.count < Gateway.eventsOfStep {
             while let at = shards.firstIndex(where: \.page.isEmpty) {
                 try Task.checkCancellation()
@@ -71,7 +71,7 @@ struct BookedLines: Sendable {
     }
 
     /// Adds a line to the sums, and returns whether it moves the participant's funds.
-    private mutating func book(_ line: FeedLine) -> Bool {
+    private mutating func book(_ line: PaymentNotification) -> Bool {
         let (record, participant) = (line.payment, sums.payments.participant)
         guard line.decision.outcome == .accepted, record.amount > 0,
             record.id.debtor == participant || record.creditor == participant

@@ -119,14 +119,14 @@ extension Gateway {
     /// The record that has the id, if it is a try of the same request, or the cancellation of the id.
     ///
     /// - Throws: `idConflict` or `referenceCollision` if it is another payment; the objection if there is none.
-    private func earlierTry(of submission: Submission, with client: SuanpanClient) async throws -> FeedLine {
+    private func earlierTry(of submission: Submission, with client: SuanpanClient) async throws -> PaymentNotification {
         guard let status = try await client.payment(submission.record.id), let record = status.instruction else {
             if let objection = submission.objection { throw objection }
             throw ClientError.outcomeUnknown(.noReply("a record with this id cannot be read"))
         }
-        if record.kind == .queryOrVoid { return FeedLine(status.decision, submission.record) }
-        if submission.isRetry(of: record) { return FeedLine(status.decision, record) }
-        let other = try await views(of: [FeedLine(status.decision, record)])[0]
+        if record.kind == .queryOrVoid { return PaymentNotification(status.decision, submission.record) }
+        if submission.isRetry(of: record) { return PaymentNotification(status.decision, record) }
+        let other = try await views(of: [PaymentNotification(status.decision, record)])[0]
         guard submission.id.names(record, message: other.message) else { throw Problem.collision }
         throw Problem(
             .idConflict, "another payment has this id, and it is \(other.status): look at it before you pay again",

@@ -103,7 +103,7 @@ package final class Gateway: Sendable {
     }
 
     /// Adds their messages to the lines. A message that does not fit its record counts as missing.
-    func views(of lines: [FeedLine]) async throws -> [PaymentView] {
+    func views(of lines: [PaymentNotification]) async throws -> [PaymentView] {
         let providers = exchange?.participants ?? []
         let keys = lines.map(\.payment).compactMap { record in
             record.messageDigest.map {
@@ -137,7 +137,7 @@ package final class Gateway: Sendable {
                 continue
             }
             guard parties.contains(where: PaymentView(record, status.decision, message: nil).isVisible) else { break }
-            let message = try await views(of: [FeedLine(status.decision, record)])[0].message
+            let message = try await views(of: [PaymentNotification(status.decision, record)])[0].message
             guard id.names(record, message: message) else { break }
             return PaymentView(record, status.decision, message: message, id: id)
         }

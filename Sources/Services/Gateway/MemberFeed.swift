@@ -96,7 +96,7 @@ final class MemberFeed: Sendable {
     }
 
     /// Declines requests whose message is missing, and stands in. Every gateway does: responses are idempotent.
-    private func respond(to lines: [FeedLine]) {
+    private func respond(to lines: [PaymentNotification]) {
         let requests = lines.filter {
             $0.decision.outcome == .reserved && participants.contains($0.payment.authoriser ?? .none)
         }

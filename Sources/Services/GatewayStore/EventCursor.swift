@@ -16,7 +16,7 @@ package struct EventCursor: Hashable, Sendable, CustomStringConvertible {
         var epoch = Epoch.zero
 
         /// - Parameter line: `nil` = before all events.
-        mutating func move(to line: FeedLine?) {
+        mutating func move(to line: PaymentNotification?) {
             (position, time) = (line?.position ?? 0, line?.decision.ledgerTime.rawValue ?? 0)
         }
     }
@@ -61,7 +61,7 @@ extension Epoch {
     }
 }
 
-extension FeedLine {
+extension PaymentNotification {
     /// Log index and slot, in one number.
     var position: UInt64 { decision.index << 16 | UInt64(decision.slot) }
 

@@ -18,13 +18,14 @@ package final class Inbox: Sendable {
         let epoch: Epoch
         let since: Ordinal
         let until: Ordinal
-        let lines: [FeedLine]
+        let lines: [PaymentNotification]
         /// Lines with ids up to this business day may be missing; `nil` = none are.
         let gapsThrough: BusinessDay?
         var mayHaveGaps: Bool { gapsThrough != nil }
 
         package init(
-            for participants: Set<ParticipantID>, shard: ShardID, ordinals: Range<Ordinal>, lines: [FeedLine],
+            for participants: Set<ParticipantID>, shard: ShardID, ordinals: Range<Ordinal>,
+            lines: [PaymentNotification],
             gapsThrough: BusinessDay?, epoch: Epoch = .zero
         ) {
             (self.participants, self.shard, self.lines, self.gapsThrough) = (participants, shard, lines, gapsThrough)
@@ -34,9 +35,9 @@ package final class Inbox: Sendable {
 
     package struct Page: Sendable {
         /// Each shard's are in the order of its log. Shards are merged by time.
-        package var lines: [FeedLine] = []
+        package var lines: [PaymentNotification] = []
         /// Events before the cursor that their shard has lost, each shard's newest first. Then there are no lines.
-        package var lost: [FeedLine] = []
+        package var lost: [PaymentNotification] = []
         package let next: EventCursor
         /// Events after the cursor may be missing, or the inbox cannot name the lost ones before it. Then there are no
         /// lines, and `next` continues with what is kept.
@@ -190,9 +191,9 @@ package final class Inbox: Sendable {
     }
 
     /// The participant's events of any day and debtor that have one of these sequences.
-    package func lines(of participant: ParticipantID, sequences: [UInt64]) async throws -> [FeedLine] {
+    package func lines(of participant: ParticipantID, sequences: [UInt64]) async throws -> [PaymentNotification] {
         let statement = "SELECT line FROM events INDEXED BY sequences WHERE participant = $1 AND sequence = $2"
-        var lines: [FeedLine] = []
+        var lines: [PaymentNotification] = []
         for part in Set(sequences).filter({ $0 <= TransactionID.maximumSequence }).sorted().parts(of: 100) {
             lines += try await run { file in
                 try part.flatMap { try file.database.run(statement, Value(participant.rawValue), Value($0)) }
@@ -207,7 +208,7 @@ package final class Inbox: Sendable {
     /// - Parameter debtor: `nil` = any.
     package func lines(
         of participant: ParticipantID, alias: UInt32, days: ClosedRange<BusinessDay>, debtor: ParticipantID?, limit: Int
-    ) async throws -> [FeedLine] {
+    ) async throws -> [PaymentNotification] {
         let statement = """
             SELECT line FROM events INDEXED BY aliases WHERE participant = $1 AND \(InboxFile.hasAlias)
             AND \(InboxFile.alias) = $2 AND \(InboxFile.day) = $3 AND \(InboxFile.debtor) BETWEEN $4 AND $5 LIMIT $6
@@ -226,8 +227,8 @@ package final class Inbox: Sendable {
     }
 
     /// Up to 500 of the participant's events in one window and shard, in the order of the log.
-    package func lines(of participant: ParticipantID, in window: WindowID, shard: ShardID, after: FeedLine?)
-        async throws -> [FeedLine]
+    package func lines(of participant: ParticipantID, in window: WindowID, shard: ShardID, after: PaymentNotification?)
+        async throws -> [PaymentNotification]
     {
         try await run { file in
             try file.database.run(

@@ -180,7 +180,7 @@ final class InboxFile {
     /// Takes a cursor into the epochs of this file. Returns the page that its caller must get first, if there is one.
     private func rewind(_ cursor: inout EventCursor, limit: Int) throws -> Inbox.Page? {
         let participant = cursor.participant
-        var lost: [FeedLine] = []
+        var lost: [PaymentNotification] = []
         for (at, known) in progress(of: participant).enumerated() where cursor.marks[at].epoch < known.epoch {
             let (shard, old) = (ShardID(UInt16(at + 1)), cursor.marks[at].epoch)
             guard let fork = forks[shard]?[old], fork.epoch >= known.epoch else {
@@ -236,7 +236,7 @@ final class InboxFile {
             try events(
                 of: participant, at, after: next.marks[at].position, limit: current.contains(at) ? limit + 1 : 0)[...]
         }
-        var lines: [FeedLine] = []
+        var lines: [PaymentNotification] = []
         func time(_ at: Int) -> WallTime { shards[at].first?.line.decision.ledgerTime ?? WallTime(.max) }
         while lines.count < limit, let at = shards.indices.min(by: { time($0) < time($1) }),
             let event = shards[at].popFirst()
@@ -251,7 +251,7 @@ final class InboxFile {
     }
 
     func page(of participant: ParticipantID, last count: Int) throws -> Inbox.Page {
-        var (next, lines) = (EventCursor(of: participant, in: topology), [FeedLine]())
+        var (next, lines) = (EventCursor(of: participant, in: topology), [PaymentNotification]())
         for (at, progress) in progress(of: participant).enumerated() {
             let newest = try events(of: participant, at, after: 0, limit: max(count, 1), order: "DESC").map(\.line)
             next.marks[at] = .init(ordinal: max(progress.next, progress.gap), epoch: progress.epoch)
@@ -264,7 +264,7 @@ final class InboxFile {
 
     private func events(
         of participant: ParticipantID, _ at: Int, after position: UInt64, limit: Int, order: String = "ASC"
-    ) throws -> [(line: FeedLine, since: UInt64, until: UInt64)] {
+    ) throws -> [(line: PaymentNotification, since: UInt64, until: UInt64)] {
         try database.run(
             """
             SELECT line, since, until FROM events WHERE participant = $1 AND shard = $2 AND position > $3
@@ -273,9 +273,9 @@ final class InboxFile {
         ).map { (try Self.line($0[0]), $0[1].integer, $0[2].integer) }
     }
 
-    static func line(_ value: Value) throws -> FeedLine {
-        guard value.bytes.count == FeedLine.size else { throw damage }
-        return value.bytes.withUnsafeBytes { $0.loadUnaligned(as: FeedLine.self) }
+    static func line(_ value: Value) throws -> PaymentNotification {
+        guard value.bytes.count == PaymentNotification.size else { throw damage }
+        return value.bytes.withUnsafeBytes { $0.loadUnaligned(as: PaymentNotification.self) }
     }
 
     /// All that have ever been followed, also former members.
@@ -283,7 +283,7 @@ final class InboxFile {
 
     /// Deletes some events and reports of earlier days. Returns whether more may be left.
     func deleteSome(of participant: ParticipantID, before day: BusinessDay) throws -> Bool {
-        func isOld(_ line: FeedLine) -> Bool { topology.calendar.day(at: line.decision.ledgerTime) < day }
+        func isOld(_ line: PaymentNotification) -> Bool { topology.calendar.day(at: line.decision.ledgerTime) < day }
         let who = Value(participant.rawValue)
         for at in progress.indices {
             guard try events(of: participant, at, after: 0, limit: 1).contains(where: { isOld($0.line) }),

@@ -14,7 +14,7 @@ final class Dial {
     private var reported: String?
     /// The number of consecutive failures before one is reported as new. When all nodes of a cluster start together,
     /// the first attempts always fail.
-    private static let timeout = 6
+    private static let lastingFailures = 6
 
     /// - Parameters:
     ///   - isConnected: whether there is a link to the peer, whoever has dialled.
@@ -43,7 +43,7 @@ final class Dial {
             failed: { [weak self] error in
                 // An attempt may outlive a dial that the map has replaced.
                 guard let self else { return }
-                report("\(error)", isLasting: connector.failures >= Self.timeout)
+                report("\(error)", isLasting: connector.failures >= Self.lastingFailures)
             })
     }
 

@@ -3,7 +3,7 @@ import SuanpanText
 
 /// Reads the placement of replicas and participants, which `cluster create` usually writes. Writes topology files.
 extension TopologyFile {
-    static func placements(_ value: YAMLValue, plan: TopologyPlan) throws(ConfigurationError) -> [Placement] {
+    static func placements(_ value: YAMLValue, plan: TopologyPlan) throws(ConfigurationError) -> [ShardPlacement] {
         let list = try value.list("placements")
         guard list.count == plan.shards + 1 else {
             throw value.error(
@@ -11,7 +11,7 @@ extension TopologyFile {
                 "list the directory as shard 0 first, then shards 1 to \(plan.shards)")
         }
         let cities = Set(plan.nodes.map(\.city)).count
-        var placements: [Placement] = []
+        var placements: [ShardPlacement] = []
         for (index, item) in list.enumerated() {
             let block = try item.block("a placement", keys: ["shard", "nodes"])
             let shardValue = try block.required("shard")
@@ -43,7 +43,7 @@ extension TopologyFile {
                     "\(city) has too many replicas of shard \(shard): at most \(fair) may be there",
                     "spread them over the \(cities) cities, or leave 'placements' out")
             }
-            placements.append(Placement(shard: ShardID(shard), nodes: nodes.map(\.id)))
+            placements.append(ShardPlacement(shard: ShardID(shard), nodes: nodes.map(\.id)))
         }
         return placements
     }

@@ -13,7 +13,7 @@ package struct TopologyPlan: Hashable, Sendable {
     /// In ascending order of their ids.
     package var nodes: [PlannedNode]
     /// First the directory, then the shards in order. With `nil`, the replicas are spread over the sites.
-    package var placements: [Placement]?
+    package var placements: [ShardPlacement]?
     /// The shard of each slot. With `nil`, the slots are spread evenly.
     package var slots: [ShardID]?
     /// Participants that belong to a chosen shard.
@@ -46,7 +46,7 @@ package struct TopologyPlan: Hashable, Sendable {
         }
         var placements = self.placements ?? []
         if placements.isEmpty {
-            placements = try Placement.spread(shardCount: shards, replicas: replicas, nodes: complete)
+            placements = try ShardPlacement.spread(shardCount: shards, replicas: replicas, nodes: complete)
         }
         var map = SlotMap(shardCount: shards, largest: pins == nil ? largest : [])
         if slots != nil || pins != nil {

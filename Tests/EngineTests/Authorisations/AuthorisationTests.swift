@@ -64,12 +64,12 @@ struct AuthorisationTests {
         let again = try #require(scenario.decide(request))
         #expect(again.outcome == .reserved && again.status == .duplicate && again.index == reserved.index)
         cluster.run(milliseconds: 20)
-        let notified = FeedLine(reserved, request)
+        let notified = PaymentNotification(reserved, request)
         #expect(listeners.map(\.lines) == [[notified], [], []])
 
         let accepted = try #require(try send(request.accepting, as: payer).decision)
         #expect(accepted.outcome == .accepted && accepted.status == .decided)
-        let paid = FeedLine(accepted, request.accepting)
+        let paid = PaymentNotification(accepted, request.accepting)
         #expect(listeners.map(\.lines) == [[notified, paid], [paid], [paid]])
         #expect(scenario.postedCredits(of: payee) == 100)
 
@@ -87,9 +87,9 @@ struct AuthorisationTests {
     func no() throws {
         let listeners = listenAll()
         let request = debit(1)
-        let notified = FeedLine(try #require(scenario.decide(request)), request)
+        let notified = PaymentNotification(try #require(scenario.decide(request)), request)
         let response = request.rejecting(.accountInsufficientFunds)
-        let rejected = FeedLine(try #require(try send(response, as: payer).decision), response)
+        let rejected = PaymentNotification(try #require(try send(response, as: payer).decision), response)
         #expect(rejected.decision.outcome == .accountInsufficientFunds)
         #expect(listeners.map(\.lines) == [[notified, rejected], [], [rejected]])
     }

@@ -41,9 +41,10 @@ struct EpochTests {
         }
     }
 
-    private func plan(_ step: Recovery.Step, sourceLocation: SourceLocation = #_sourceLocation) throws -> Recovery.Plan
+    private func plan(_ step: DisasterRecovery.Step, sourceLocation: SourceLocation = #_sourceLocation) throws
+        -> DisasterRecovery.Plan
     {
-        let plan = if case .done(let plan) = step { plan } else { Recovery.Plan?.none }
+        let plan = if case .done(let plan) = step { plan } else { DisasterRecovery.Plan?.none }
         return try #require(plan, "\(step)", sourceLocation: sourceLocation)
     }
 

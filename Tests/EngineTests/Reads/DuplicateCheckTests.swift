@@ -78,7 +78,7 @@ struct DuplicateCheckTests {
     }
 
     /// Performs what the disk holds back, again and again, until `isOver` or until nothing is left to read.
-    private func readOn(until isOver: () -> Bool = { false }) {
+    private func releaseReads(until isOver: () -> Bool = { false }) {
         while !isOver(), leader.heldOperations.contains(where: { Self.isRead($0.kind) }) {
             cluster.releaseDisk(leader)
             cluster.settle()
@@ -111,7 +111,7 @@ struct DuplicateCheckTests {
         Query(shard: ShardID(1), ids: [payment.id]).encode(request: 5, into: &writer)
         cluster.send(writer.bytes, from: other)
         cluster.settle()
-        let count = reads { readOn { other.decisions[5] != nil } }
+        let count = reads { releaseReads { other.decisions[5] != nil } }
         #expect(other.decisions[5]?.first?.outcome == .accepted && count <= 3 * Limits.originalReads)
     }
 
@@ -121,7 +121,7 @@ struct DuplicateCheckTests {
         let id = try #require(scenario.client.connection?.id)
         leader.clients[id] = nil
         leader.engine?.closed(id, now: cluster.now)
-        let count = reads { readOn() }
+        let count = reads { releaseReads() }
         #expect(count <= Limits.originalReads && leader.engine?.inspectResources().originalReads == 0)
     }
 

@@ -142,13 +142,14 @@ struct RunTests {
         let (scenario, cluster) = (runs.scenario, runs.cluster)
         let requests = runs.payments(101...102).map { $0.withAuthorisation(timeout: 6_000) }
         let old = try runs.payLongAgo()
-        var wanted = zip(old.decisions, old.records).map { FeedLine($0, $1) }
+        var wanted = zip(old.decisions, old.records).map { PaymentNotification($0, $1) }
         let refund = runs.refund(60, 1)
-        wanted.append(FeedLine(try #require(scenario.fetch(refund.id, as: .regulator("r"))).decision, refund))
+        wanted.append(
+            PaymentNotification(try #require(scenario.fetch(refund.id, as: .regulator("r"))).decision, refund))
         // Repeats, and a reservation that has ended, give no notification.
         let records = [old.records[3]] + requests + [requests[0].accepting, requests[1], old.records[39]]
         let decisions = try runs.decide(records)
-        wanted += [2, 3].map { FeedLine(decisions[$0], records[$0]) }
+        wanted += [2, 3].map { PaymentNotification(decisions[$0], records[$0]) }
         try runs.moveToRuns(requests[0].id)
         let payer = CertificateHolder.participant(scenario.participants[0])
         for (machine, first) in zip(cluster.machines, [0, 17, 39]) {

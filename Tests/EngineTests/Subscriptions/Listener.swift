@@ -45,12 +45,14 @@ final class Listener {
 
     var refusal: Refusal? { client.refusals[Self.request] }
     var frames: Int { feed.count }
-    var lines: [FeedLine] { feed.flatMap(\.lines) }
+    var lines: [PaymentNotification] { feed.flatMap(\.lines) }
     var missesSome: Bool { feed.contains(where: \.isExpired) }
     var losses: [WallTime] { feed.compactMap(\.lostAfter) }
     var cursor: (next: Ordinal, epoch: Epoch)? { feed.last.map { ($0.next, $0.epoch) } }
 
-    private var feed: [(lines: [FeedLine], isExpired: Bool, lostAfter: WallTime?, next: Ordinal, epoch: Epoch)] {
+    private var feed:
+        [(lines: [PaymentNotification], isExpired: Bool, lostAfter: WallTime?, next: Ordinal, epoch: Epoch)]
+    {
         client.frames.filter { $0.0.type == .feed }.compactMap { _, body in
             body.withUnsafeBytes { bytes in
                 (try? FeedFrame.decode(bytes)).map { ($0.lines, $0.isExpired, $0.lostAfter, $0.next, $0.epoch) }

@@ -14,18 +14,18 @@ struct SubscriptionTests {
 
     /// Payments of many outcomes, repeated and altered ones, and ids that are made void. Returns those that decided an
     /// id.
-    private func payOfAllKinds(_ scenario: Scenario) throws -> [FeedLine] {
-        var decided: [FeedLine] = []
+    private func payOfAllKinds(_ scenario: Scenario) throws -> [PaymentNotification] {
+        var decided: [PaymentNotification] = []
         for number in UInt64(1)...60 {
             let payment = scenario.payment(number, from: Int(number % 4), to: Int(1 + number % 5), amount: number % 7)
-            decided.append(FeedLine(try #require(scenario.decide(payment)), payment))
+            decided.append(PaymentNotification(try #require(scenario.decide(payment)), payment))
             if number % 5 == 0 { #expect(scenario.decide(payment)?.status == .duplicate) }
             guard number % 9 == 0 else { continue }
             var altered = payment
             altered.amount += 1
             #expect(scenario.decide(altered)?.status == .idConflict)
             let void = Instruction.queryOrVoid(scenario.payment(1_000 + number, from: 1, to: 2).id)
-            decided.append(FeedLine(try #require(scenario.decide(void)), void))
+            decided.append(PaymentNotification(try #require(scenario.decide(void)), void))
             #expect(scenario.decide(.queryOrVoid(payment.id))?.status == .duplicate)
         }
         #expect(Set(decided.map(\.decision.outcomeCode)).count > 3)
@@ -39,7 +39,7 @@ struct SubscriptionTests {
         let (me, other) = (scenario.participants[1], scenario.participants[2])
         let live = Listener(scenario, [.participant(me)], from: Subscribe.now)
         let decided = try payOfAllKinds(scenario)
-        func concerns(_ line: FeedLine, _ one: ParticipantID) -> Bool {
+        func concerns(_ line: PaymentNotification, _ one: ParticipantID) -> Bool {
             guard line.decision.outcome == .accepted else { return line.payment.id.instructing == one }
             return line.payment.id.debtor == one || line.payment.creditor == one
         }

@@ -17,7 +17,9 @@ struct PossibleAdviceTests {
                 id: NodeID(UInt32(number + 1)), city: city, dataCentre: city, address: "", port: 0, adminPort: 0)
         }
         var loads: [NodeID: Double] = [:]
-        for placement in try Placement.spread(shardCount: shares.count - 1, replicas: advice.replicas, nodes: nodes) {
+        for placement in try ShardPlacement.spread(
+            shardCount: shares.count - 1, replicas: advice.replicas, nodes: nodes)
+        {
             for node in placement.nodes { loads[node, default: 0] += shares[Int(placement.shard.rawValue)] }
         }
         return (loads.values.max() ?? 0, shares.max() ?? 0)

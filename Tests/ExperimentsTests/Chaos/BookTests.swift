@@ -16,17 +16,19 @@ struct BookTests {
         SettlementRow(participant: bank, currency: 156, debits: 1_200, debitCount: 2),
     ]
 
-    private func line(_ amount: UInt64, _ outcome: Outcome = .accepted, in window: WindowID = window) -> FeedLine {
+    private func line(_ amount: UInt64, _ outcome: Outcome = .accepted, in window: WindowID = window)
+        -> PaymentNotification
+    {
         let id = TransactionID(debtor: Self.bank, instructing: Self.shop, day: .none, sequence: amount)
         let payment = Instruction(id: id, kind: .gatewayPayment, amount: amount, currency: 156, creditor: Self.shop)
         let decision = Decision(
             outcome: outcome, status: .decided, slot: 0, window: window, index: LogIndex(amount), shard: ShardID(1),
             ledgerTime: WallTime(5))
-        return FeedLine(decision, payment.accepting)
+        return PaymentNotification(decision, payment.accepting)
     }
 
     /// The shop's bureau gets everything. The bank's gets these lines.
-    private func books(_ lines: [FeedLine]) -> BankBooks {
+    private func books(_ lines: [PaymentNotification]) -> BankBooks {
         var books = BankBooks()
         books.book([line(500), line(700), line(900, .debitDeclined)], for: [Self.shop])
         books.book(lines, for: [Self.bank])

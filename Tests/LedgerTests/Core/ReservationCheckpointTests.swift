@@ -20,7 +20,7 @@ struct ReservationCheckpointTests {
     }
 
     @Test("a restored replica knows what is reserved and who is offline, and continues like the original")
-    func goesOn() throws {
+    func continuesAfterRestore() throws {
         for request in requests { driver.decide(request, at: noon) }
         let unanswered = payment(3, 2, 100, sequence: 1).withAuthorisation()
         driver.decide(unanswered, at: noon)

@@ -48,8 +48,8 @@ import Testing
         let recovered = try shard(one, harness.recover())
         #expect(recovered.raft.lastIndex == LogIndex(120))
         #expect(
-            recovered.raft.termRuns
-                == [(1, 1), (40, 2), (80, 3), (120, 4)].map { TermRun(firstIndex: LogIndex($0), term: Term($1)) })
+            recovered.raft.termSpans
+                == [(1, 1), (40, 2), (80, 3), (120, 4)].map { TermSpan(firstIndex: LogIndex($0), term: Term($1)) })
         expectAll(harness)
     }
 

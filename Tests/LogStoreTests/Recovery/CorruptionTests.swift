@@ -200,7 +200,7 @@ import Testing
         let recovered = harness.recover()
         #expect(try shard(one, recovered).holes == [IndexRange(from: LogIndex(4), through: LogIndex(4))])
         #expect(try shard(one, recovered).raft.fence == .noCampaign)
-        #expect(try shard(one, recovered).raft.termRuns == [TermRun(firstIndex: LogIndex(1), term: Term(1))])
+        #expect(try shard(one, recovered).raft.termSpans == [TermSpan(firstIndex: LogIndex(1), term: Term(1))])
         #expect(try shard(two, recovered).raft.fence.isEmpty)
         #expect(try shard(ShardID(0), recovered).raft.fence.isEmpty)
     }
@@ -300,8 +300,8 @@ import Testing
         harness.write { $0.appendRepair([sample(7, 1), sample(8, 1), sample(9, 2), sample(10, 2)], shard: one) }
         let repaired = try shard(one, harness.recover())
         #expect(repaired.raft.fence == .noVote, "the lost batch may have held a hard state")
-        let firstOfTwo = TermRun(firstIndex: LogIndex(9), term: Term(2))
-        #expect(repaired.raft.termRuns == [TermRun(firstIndex: LogIndex(1), term: Term(1)), firstOfTwo])
+        let firstOfTwo = TermSpan(firstIndex: LogIndex(9), term: Term(2))
+        #expect(repaired.raft.termSpans == [TermSpan(firstIndex: LogIndex(1), term: Term(1)), firstOfTwo])
         let all = harness.readAll(one, from: LogIndex(7), through: LogIndex(11))
         #expect(all == [sample(7, 1), sample(8, 1), sample(9, 2), sample(10, 2), sample(11, 2)])
     }
@@ -508,13 +508,13 @@ import Testing
             if !isFenced {
                 #expect(shard.raft.lastIndex == last, "\(name) \(at)")
                 #expect(shard.raft.hardState.term == hard[shard.shard]?.term ?? .zero)
-                for (position, run) in shard.raft.termRuns.enumerated() {
+                for (position, span) in shard.raft.termSpans.enumerated() {
                     let next =
-                        position + 1 < shard.raft.termRuns.count
-                        ? shard.raft.termRuns[position + 1].firstIndex : last.next
-                    for index in run.firstIndex.rawValue..<next.rawValue {
+                        position + 1 < shard.raft.termSpans.count
+                        ? shard.raft.termSpans[position + 1].firstIndex : last.next
+                    for index in span.firstIndex.rawValue..<next.rawValue {
                         let isHole = shard.holes.contains { $0.from.rawValue <= index && index <= $0.through.rawValue }
-                        #expect(isHole || mine[Int(index) - 1].term == run.term)
+                        #expect(isHole || mine[Int(index) - 1].term == span.term)
                     }
                 }
             }

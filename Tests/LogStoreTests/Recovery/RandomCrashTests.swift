@@ -45,11 +45,11 @@ private struct Model {
         hard.commit = min(hard.commit, raft.lastIndex)
         if raft.hardState != hard { return "hard state \(raft.hardState), not \(hard)" }
         if !raft.fence.isEmpty { return "fence \(raft.fence)" }
-        var runs: [TermRun] = []
-        for entry in mine where runs.last?.term != entry.term {
-            runs.append(TermRun(firstIndex: entry.index, term: entry.term))
+        var spans: [TermSpan] = []
+        for entry in mine where spans.last?.term != entry.term {
+            spans.append(TermSpan(firstIndex: entry.index, term: entry.term))
         }
-        if raft.termRuns != runs { return "runs \(raft.termRuns), not \(runs)" }
+        if raft.termSpans != spans { return "spans \(raft.termSpans), not \(spans)" }
         let configurations = mine.filter { $0.kind == .configuration }
         if raft.configurationEntries.map(\.0) != configurations.map(\.index) { return "memberships" }
         return nil

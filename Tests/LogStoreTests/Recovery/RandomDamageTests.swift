@@ -97,13 +97,13 @@ import Testing
             }
             #expect(read == [entry], "\(what), shard \(shard.shard)")
         }
-        for (position, run) in shard.raft.termRuns.enumerated() {
-            let isLast = position + 1 == shard.raft.termRuns.count
-            let next = isLast ? shard.raft.lastIndex.next : shard.raft.termRuns[position + 1].firstIndex
-            for index in run.firstIndex.rawValue..<next.rawValue where index <= mine.count {
+        for (position, span) in shard.raft.termSpans.enumerated() {
+            let isLast = position + 1 == shard.raft.termSpans.count
+            let next = isLast ? shard.raft.lastIndex.next : shard.raft.termSpans[position + 1].firstIndex
+            for index in span.firstIndex.rawValue..<next.rawValue where index <= mine.count {
                 let isHole = shard.holes.contains { $0.from.rawValue <= index && index <= $0.through.rawValue }
                 #expect(
-                    isHole || mine[Int(index) - 1].term == run.term, "\(what), shard \(shard.shard), term at \(index)")
+                    isHole || mine[Int(index) - 1].term == span.term, "\(what), shard \(shard.shard), term at \(index)")
             }
         }
     }

@@ -58,11 +58,11 @@ struct AuthorisationTests {
         let decision = try #require(payments.decide(payment))
         if isOver { payments.decide(payment.rejecting(.debitDeclined)) }
         let bank = FeedInterest(filter: .authorisations, participants: [payment.id.debtor])
-        func hear(_ lines: [FeedLine]) {
+        func hear(_ lines: [PaymentNotification]) {
             payments.checker.observed(
                 lines, of: ShardID(1), to: bank, from: .zero, next: Ordinal(1), isExpired: false)
         }
-        hear([FeedLine(decision, payment)])
+        hear([PaymentNotification(decision, payment)])
         #expect(payments.checker.violation == nil)
         hear([])
         #expect(payments.checker.violation?.invariant == (isOver ? nil : "NotifiedPayments"))

@@ -124,7 +124,7 @@ struct RecoveryPreview: Encodable {
 
     init() {}
 
-    init(_ plan: Recovery.Plan) {
+    init(_ plan: DisasterRecovery.Plan) {
         epoch = plan.map.epoch
         forks = plan.forks.map { fork, end in
             Fork(
@@ -164,7 +164,7 @@ struct RecoveryPreview: Encodable {
     }
 }
 
-extension Recovery.Plan {
+extension DisasterRecovery.Plan {
     /// What the operator does after this plan was carried out, one line each.
     func nextSteps(in workspace: Workspace) throws -> [String] {
         var lines = ["recovered: every shard has a leader, in epoch \(map.epoch)"]

@@ -36,7 +36,7 @@ extension Demo {
         let accounts = try workspace.centralBank().accounts
         let largest = positions.sorted { $0.net.magnitude > $1.net.magnitude }.prefix(20)
         for position in largest {
-            let money = accounts.first { $0.participant == position.participant }?.money ?? 0
+            let money = accounts.first { $0.participant == position.participant }?.balance ?? 0
             // A shard applies the settlement a moment later.
             let isSame = try await waitUntil(every: .milliseconds(5), for: .seconds(5)) {
                 let ledger = try await client.position(of: position.participant)

@@ -57,9 +57,9 @@ struct ReservationOptions: ParsableArguments {
         let records = open.filter { $0.payment.authorisedBy == .creditor }.map(\.payment.cancelling)
         let client = try location.workspace.admin.asOperator()
         defer { client.close() }
-        var ended: [FeedLine] = []
+        var ended: [PaymentNotification] = []
         for (record, completion) in zip(records, try await client.submit(records)) {
-            if case .decided(let decision) = completion.result { ended.append(FeedLine(decision, record)) }
+            if case .decided(let decision) = completion.result { ended.append(PaymentNotification(decision, record)) }
         }
         // An approval may have come first.
         show(ended, as: "cancelled", in: currency) { $0 == .voided }
@@ -74,7 +74,9 @@ struct ReservationOptions: ParsableArguments {
     }
 
     /// In log order. Of the past, a subscription delivers only the reservations that are still open.
-    private func openReservations(of debtor: ParticipantID) async throws -> (lines: [FeedLine], currency: UInt16) {
+    private func openReservations(of debtor: ParticipantID) async throws -> (
+        lines: [PaymentNotification], currency: UInt16
+    ) {
         let workspace = location.workspace
         let reader = try workspace.admin.asRegulator()
         defer { reader.close() }
@@ -87,7 +89,8 @@ struct ReservationOptions: ParsableArguments {
     }
 
     private func show(
-        _ lines: [FeedLine], as word: String, in currency: UInt16, counting counts: (Outcome?) -> Bool = { _ in true }
+        _ lines: [PaymentNotification], as word: String, in currency: UInt16,
+        counting counts: (Outcome?) -> Bool = { _ in true }
     ) {
         var text = PaymentLines()
         for line in lines {

@@ -110,7 +110,7 @@ struct PaymentLookUp: ParsableArguments {
     }
 
     /// Looks a payment up in the archive. Never throws: an error's exit code would say that the payment was rejected.
-    private func archived(_ id: TransactionID, _ client: SuanpanClient) async -> FeedLine? {
+    private func archived(_ id: TransactionID, _ client: SuanpanClient) async -> PaymentNotification? {
         do {
             guard let archive = try archive.fallback(for: client, in: options.workspace) else { return nil }
             let line = try await archive.outcome(of: id)

@@ -44,7 +44,7 @@ struct CentralBankCommand: AsyncParsableCommand {
     func run() async throws {
         let bank = isChange ? try await change() : try location.workspace.centralBank()
         // Below hundreds of accounts, nobody would see what has changed.
-        let shown = isChange || output.json ? [] : bank.accounts.filter { $0.money != 0 }
+        let shown = isChange || output.json ? [] : bank.accounts.filter { $0.balance != 0 }
         let names = await ParticipantNames(of: shown.map(\.participant), in: location.workspace)
         let result = Result(
             settled: bank.lastWindow, delayMilliseconds: bank.behaviour.delayMilliseconds,
@@ -84,7 +84,7 @@ struct CentralBankCommand: AsyncParsableCommand {
         let rows = accounts.map {
             [
                 "\($0.participant)", names.name($0.participant),
-                "\(Money($0.money, currency: $0.currency))",
+                "\(Money($0.balance, currency: $0.currency))",
             ]
         }
         let table = Table(["participant", "name", "balance at the settlement agent"], rows: rows, right: [2])

@@ -64,7 +64,7 @@ package struct ExchangeBook {
     /// - Returns: a decline, if the line is an authorisation request that belongs to no exchange. A provider that does
     ///   not respond counts as offline.
     @discardableResult
-    package func receive(_ line: FeedLine) throws -> Step? {
+    package func receive(_ line: PaymentNotification) throws -> Step? {
         let payment = line.payment
         // A newer version may have outcomes that this one does not know. And the day may still open.
         guard let outcome = line.decision.outcome, outcome != .dayNotOpen else { return nil }
@@ -98,7 +98,7 @@ package struct ExchangeBook {
         switch result {
         case .decided(let decision) where record.repaid == nil || decision.outcome == .accepted,
             .conflict(let decision) where isResponse:
-            try receive(FeedLine(decision, record))
+            try receive(PaymentNotification(decision, record))
         case .decided(let decision): try fail(step, decision.outcome, isNews: decision.status == .decided)
         case .conflict(let decision): try fail(step, decision.outcome == .reserved ? .accepted : decision.outcome)
         case .refused(.chooseAnotherSequence): try fail(step, .voided)
@@ -115,8 +115,9 @@ package struct ExchangeBook {
         try flag(TransactionID(debtor: provider, instructing: .none, day: day, sequence: 0), .missedEvents)
     }
 
-    private func receive(_ line: FeedLine, as key: WritableKeyPath<Exchange, Exchange.Leg?>, of known: Exchange) throws
-    {
+    private func receive(
+        _ line: PaymentNotification, as key: WritableKeyPath<Exchange, Exchange.Leg?>, of known: Exchange
+    ) throws {
         var exchange = known
         var leg = exchange[keyPath: key] ?? Exchange.Leg(payment: line.payment.with(.payment))
         // A final outcome never changes, unless it is lost.

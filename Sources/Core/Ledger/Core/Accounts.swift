@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 
 /// One participant as the apply loop sees it. The type is trivial, so the loop can work on a plain array of accounts.
-struct Account: BitwiseCopyable {
+struct AccountRow: BitwiseCopyable {
     /// Bits of `rights`.
     static let maySend: UInt8 = 1
     static let mayReceive: UInt8 = 2
@@ -34,7 +34,7 @@ struct Account: BitwiseCopyable {
     /// costs one comparison.
     var available: Int128
 
-    static let nobody = Account(
+    static let nobody = AccountRow(
         id: 0, sponsorSlot: -1, cell: -1, home: 0, currency: 0, kind: 0, status: 0, rights: 0, isInDefault: false,
         responseTimeout: 0, fundsRow: -1, netDebitCap: 0, version: 0, available: 0)
 
@@ -60,7 +60,7 @@ struct Account: BitwiseCopyable {
 /// All participants that a shard knows. The slot of a participant is its number, in the order of first appearance.
 final class AccountTable {
     let table = NumberTable()
-    let rows = Storage(repeating: Account.nobody, count: 0)
+    let rows = Storage(repeating: AccountRow.nobody, count: 0)
     /// Has a row for each account. Payments without authorisation never read it.
     let parties = Storage(repeating: Party(), count: 0)
     /// Has a row for each participant of this shard.
@@ -95,9 +95,9 @@ final class AccountTable {
         account.responseTimeout = participant.responseTimeout
         account.version = one.version.rawValue
         account.setRights()
-        if home == shard { account.rights |= Account.isHome }
+        if home == shard { account.rights |= AccountRow.isHome }
         // Today the sequence number does not influence the shard, so sequence 0 stands for all of them.
-        if slots.route(participant.id, sequence: 0) == shard { account.rights |= Account.decides }
+        if slots.route(participant.id, sequence: 0) == shard { account.rights |= AccountRow.decides }
         if let known {
             rows[known] = account
             return false

@@ -8,7 +8,7 @@ import SuanpanWire
 package struct EntryHeader: Hashable, Sendable {
     package static let size = 64
     /// The version of the formats of entries, states and memtables. Whoever changes it also changes
-    /// `Layout.formatVersion`, so that a node does not start on an old disk.
+    /// `FileFormat.formatVersion`, so that a node does not start on an old disk.
     package static let schema: UInt16 = 13
 
     /// This flag is set if the entry closes the open credit batches after its records.

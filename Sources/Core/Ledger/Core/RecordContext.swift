@@ -24,7 +24,7 @@ struct CheckedPayment {
 /// used by address, but through their class.
 struct RecordContext {
     let fingerprint: Fingerprint
-    let accounts: UnsafeMutablePointer<Account>
+    let accounts: UnsafeMutablePointer<AccountRow>
     let ids: NumberTable.Reader
     let permissions: UnsafeMutablePointer<PermissionRow>
     let specificPermissions: NumberTable.Reader
@@ -67,7 +67,7 @@ struct RecordContext {
         let debtorID = UInt64(record.id.debtor.rawValue)
         let instructingID = UInt64(record.id.instructing.rawValue)
         let debtorSlot = ids.find(debtorID)
-        if debtorSlot >= 0, accounts[debtorSlot].rights & Account.decides == 0 { return .unsupported }
+        if debtorSlot >= 0, accounts[debtorSlot].rights & AccountRow.decides == 0 { return .unsupported }
 
         let acceptBy = UInt64(record.acceptBy)
         if acceptBy != 0, ledgerTime > day.pointee.start &+ acceptBy &* 1_000 { return .acceptByPassed }
@@ -135,10 +135,10 @@ struct RecordContext {
             else { return .noPermission }
         }
         let sponsor = Int(accounts[debtor].sponsorSlot)
-        if accounts[debtor].rights & Account.maySend == 0 { return .debtorSuspended }
-        if sponsor >= 0, accounts[sponsor].rights & Account.maySend == 0 { return .debtorSuspended }
-        if accounts[creditor].rights & Account.mayReceive == 0 { return .creditorSuspended }
-        if accounts[instructing].rights & Account.maySend == 0 { return .instructingSuspended }
+        if accounts[debtor].rights & AccountRow.maySend == 0 { return .debtorSuspended }
+        if sponsor >= 0, accounts[sponsor].rights & AccountRow.maySend == 0 { return .debtorSuspended }
+        if accounts[creditor].rights & AccountRow.mayReceive == 0 { return .creditorSuspended }
+        if accounts[instructing].rights & AccountRow.maySend == 0 { return .instructingSuspended }
         return .accepted
     }
 

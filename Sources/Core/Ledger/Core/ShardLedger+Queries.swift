@@ -110,7 +110,7 @@ extension ShardLedger {
     /// Calls `body` for every participant whose payments this shard decides, with its available liquidity. The
     /// participants come in the order in which the shard learned of them.
     package func forEachAvailable(_ body: (ParticipantID, Int128) -> Void) {
-        for slot in 0..<accounts.count where accounts.rows[slot].rights & Account.decides != 0 {
+        for slot in 0..<accounts.count where accounts.rows[slot].rights & AccountRow.decides != 0 {
             body(ParticipantID(accounts.rows[slot].id), accounts.rows[slot].available)
         }
     }

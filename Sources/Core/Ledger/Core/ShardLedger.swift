@@ -132,9 +132,9 @@ package final class ShardLedger {
     // Credits
     let openCredits: OpenCredits
     /// The position in these arrays is the number of the other shard.
-    var outgoing: [OutgoingStream]
-    var incoming: [IncomingStream]
-    /// What this shard has put into batches for each participant of another shard, by `Account.cell`.
+    var outgoing: [OutgoingCreditStream]
+    var incoming: [IncomingCreditStream]
+    /// What this shard has put into batches for each participant of another shard, by `AccountRow.cell`.
     var sent = CreditSums()
     /// What the totals of other shards have changed in the last entry. They are not part of the state.
     package internal(set) var corrections: [CreditCorrection] = []
@@ -161,8 +161,8 @@ package final class ShardLedger {
         reservations = ReservationTable(capacity: options.reservations)
         products = ProductState(options.products)
         openCredits = OpenCredits(shardCount: shardCount, window: windowState.open)
-        outgoing = Array(repeating: OutgoingStream(), count: shardCount + 1)
-        incoming = Array(repeating: IncomingStream(), count: shardCount + 1)
+        outgoing = Array(repeating: OutgoingCreditStream(), count: shardCount + 1)
+        incoming = Array(repeating: IncomingCreditStream(), count: shardCount + 1)
     }
 
     /// Takes the cluster's secret. The first one counts for ever, because the index has its fingerprints.

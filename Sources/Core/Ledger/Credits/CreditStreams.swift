@@ -60,7 +60,7 @@ package enum BatchAdmission: Hashable, Sendable {
     case wrongDestination
 }
 
-struct OutgoingStream {
+struct OutgoingCreditStream {
     var last = CreditCursor.start
     var confirmed = CreditCursor.start
     /// Closed batches that are not confirmed yet, oldest first. There are at most `Limits.maximumUnconfirmedBatches`.
@@ -86,14 +86,14 @@ struct OutgoingStream {
     }
 }
 
-struct IncomingStream {
+struct IncomingCreditStream {
     var cursor = CreditCursor.start
     /// No credits of this window, or of earlier windows, follow.
     var completeThrough = WindowID.zero
     /// In a new epoch: the source has reported its totals of all participants up to this one.
     var notifiedThrough = ParticipantID.highest
     var halt = StreamHalt.running
-    /// What this shard has credited to its participants, by `Account.fundsRow`.
+    /// What this shard has credited to its participants, by `AccountRow.fundsRow`.
     var received = CreditSums()
 
     mutating func begin(_ epoch: Epoch) {

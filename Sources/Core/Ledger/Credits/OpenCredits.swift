@@ -24,9 +24,9 @@ struct OpenCredit: WireStruct, Hashable {
     /// Moves into a line what the line can hold. An amount of more than 64 bits needs several lines. Every line has at
     /// least one payment, and such an amount always comes from more payments than it needs lines.
     mutating func takeLine() -> CreditLine {
-        let isWhole = amount <= UInt128(UInt64.max)
+        let fitsOneLine = amount <= UInt128(UInt64.max)
         let line = CreditLine(
-            participant: participant, amount: isWhole ? UInt64(amount) : .max, count: isWhole ? count : 1)
+            participant: participant, amount: fitsOneLine ? UInt64(amount) : .max, count: fitsOneLine ? count : 1)
         amount -= UInt128(line.amount)
         count -= line.count
         return line
@@ -53,7 +53,7 @@ extension [OpenCredit] {
 }
 
 /// The open credits of a shard to all creditors of other shards. All of them belong to one window. Credits of earlier
-/// windows wait in `OutgoingStream`.
+/// windows wait in `OutgoingCreditStream`.
 ///
 /// Every creditor of another shard has a cell, and keeps it. Cells come in blocks of 64, and all cells of a block
 /// belong to one home shard. One bit for each cell says whether the cell contains a credit. Adding a credit costs O(1).
@@ -103,7 +103,7 @@ final class OpenCredits {
     }
 
     /// Puts a credit back into its cell. Returns `false` if the cell contains a credit already.
-    func put(_ credit: OpenCredit, account: Account) -> Bool {
+    func put(_ credit: OpenCredit, account: AccountRow) -> Bool {
         let cell = Int(account.cell)
         guard cells[cell].count == 0 else { return false }
         cells[cell] = Cell(amount: credit.amount, count: credit.count)

@@ -42,7 +42,7 @@ extension ShardLedger {
     private func owesTotals(to destination: Int) -> Bool { outgoing[destination].notifiedThrough < .highest }
 
     /// Whether a flush mark may close another batch for this destination. This function is not a property of
-    /// `OutgoingStream`, because each call would then copy the whole stream.
+    /// `OutgoingCreditStream`, because each call would then copy the whole stream.
     private func hasRoom(to destination: Int) -> Bool {
         outgoing[destination].halt == .running
             && outgoing[destination].unconfirmed.count < Limits.maximumUnconfirmedBatches
@@ -97,7 +97,7 @@ extension ShardLedger {
         guard batch.number.epoch == epoch else { return .otherEpoch }
         guard incoming[source].halt == .running else { return .halted(incoming[source].halt) }
         let cursor = proposed ?? incoming[source].cursor
-        switch IncomingStream.continues(batch, from: cursor) {
+        switch IncomingCreditStream.continues(batch, from: cursor) {
         case nil: return .notYet(next: cursor.number.next)
         case false?: return .mismatch
         case true?: break
@@ -157,7 +157,7 @@ extension ShardLedger {
     /// rules. Then the stream halts, and the shard continues with everything else.
     private func fault(in batch: CreditBatch, _ lines: [CreditLine]) -> StreamHalt? {
         for line in lines {
-            guard let slot = accounts.slot(of: line.participant), accounts.rows[slot].rights & Account.isHome != 0
+            guard let slot = accounts.slot(of: line.participant), accounts.rows[slot].rights & AccountRow.isHome != 0
             else { return .unknownCreditor }
         }
         if batch.isTotals { return nil }

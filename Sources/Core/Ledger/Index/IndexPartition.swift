@@ -201,11 +201,11 @@ package final class IndexPartition {
 
     private func double(_ region: UnsafeMutablePointer<Region>) {
         let size = Int(region.pointee.mask) + 1
-        let duplicated = UnsafeMutablePointer<UInt>.allocate(capacity: size * 2)
-        duplicated.initialize(from: region.pointee.directory, count: size)
-        (duplicated + size).initialize(from: region.pointee.directory, count: size)
+        let doubled = UnsafeMutablePointer<UInt>.allocate(capacity: size * 2)
+        doubled.initialize(from: region.pointee.directory, count: size)
+        (doubled + size).initialize(from: region.pointee.directory, count: size)
         region.pointee.directory.deallocate()
-        region.pointee.directory = duplicated
+        region.pointee.directory = doubled
         region.pointee.mask = UInt64(size) * 2 - 1
         directoryEntries += size
     }

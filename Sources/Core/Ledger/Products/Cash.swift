@@ -15,7 +15,7 @@ extension ShardLedger {
         guard let slot = accounts.slot(of: record.id.debtor) else { return .debtorUnknown }
         guard let agentSlot = accounts.slot(of: record.id.instructing) else { return .instructingUnknown }
         let (owner, agent) = (accounts.rows[slot], accounts.rows[agentSlot])
-        if agent.rights & Account.maySend == 0 { return .instructingSuspended }
+        if agent.rights & AccountRow.maySend == 0 { return .instructingSuspended }
         if agent.kind != ParticipantKind.settlementAgent.rawValue { return .noPermission }
         switch ParticipantKind(rawValue: owner.kind) {
         case .indirect, .regulator, .settlementAgent, nil: return .unsupported

@@ -21,7 +21,7 @@ struct CheckpointHeader {
         precondition(lengths.count <= maximumSections, "a checkpoint has at most \(maximumSections) sections")
         var offset = UInt64(bytes)
         return lengths.map { length in
-            defer { offset += UInt64(Layout.aligned(Int(length))) }
+            defer { offset += UInt64(FileFormat.aligned(Int(length))) }
             return Section(offset: offset, length: length, checksum: 0)
         }
     }
@@ -31,8 +31,8 @@ struct CheckpointHeader {
 
     func encoded(cluster: ClusterID) -> Slab {
         var writer = WireWriter(reserving: Self.bytes)
-        writer.u64(Layout.checkpointMagic)
-        writer.u32(Layout.formatVersion)
+        writer.u64(FileFormat.checkpointMagic)
+        writer.u32(FileFormat.formatVersion)
         writer.u32(UInt32(info.shard.rawValue))
         writer.cluster(cluster)
         writer.id(info.index)
@@ -68,25 +68,26 @@ extension CheckpointHeader {
 
     /// Reads a header. Returns `nil` if the header is damaged or belongs to another checkpoint.
     init?(_ bytes: UnsafeRawBufferPointer, cluster: ClusterID, shard: ShardID, index: LogIndex) {
-        guard bytes.count == Self.bytes, Layout.load(bytes, 0, UInt64.self) == Layout.checkpointMagic,
-            Layout.isIntact(bytes), Layout.load(bytes, 8, UInt32.self) == Layout.formatVersion,
-            Layout.load(bytes, 12, UInt32.self) == UInt32(shard.rawValue), ClusterID(bytes, 16) == cluster,
-            Layout.load(bytes, 32, UInt64.self) == index.rawValue
+        guard bytes.count == Self.bytes, FileFormat.load(bytes, 0, UInt64.self) == FileFormat.checkpointMagic,
+            FileFormat.isIntact(bytes), FileFormat.load(bytes, 8, UInt32.self) == FileFormat.formatVersion,
+            FileFormat.load(bytes, 12, UInt32.self) == UInt32(shard.rawValue), ClusterID(bytes, 16) == cluster,
+            FileFormat.load(bytes, 32, UInt64.self) == index.rawValue
         else { return nil }
-        let count = Int(Layout.load(bytes, 56, UInt32.self))
-        let membershipLength = Int(Layout.load(bytes, 60, UInt32.self))
+        let count = Int(FileFormat.load(bytes, 56, UInt32.self))
+        let membershipLength = Int(FileFormat.load(bytes, 60, UInt32.self))
         guard count <= Self.maximumSections, membershipLength <= Self.chainOffset - Self.membershipOffset else {
             return nil
         }
-        var reader = WireReader(Layout.slice(bytes, Self.membershipOffset, membershipLength))
+        var reader = WireReader(FileFormat.slice(bytes, Self.membershipOffset, membershipLength))
         guard let membership = try? Membership(decoding: &reader) else { return nil }
         info = CheckpointInfo(
-            shard: shard, index: index, term: Layout.id(bytes, 40), membership: membership,
-            isSnapshot: Layout.load(bytes, 48, UInt64.self) & 1 == 1, chain: Layout.load(bytes, Self.chainOffset))
+            shard: shard, index: index, term: FileFormat.id(bytes, 40), membership: membership,
+            isSnapshot: FileFormat.load(bytes, 48, UInt64.self) & 1 == 1,
+            chain: FileFormat.load(bytes, Self.chainOffset))
         sections = stride(from: 64, to: 64 + 24 * count, by: 24).map { at in
             Section(
-                offset: Layout.load(bytes, at), length: Layout.load(bytes, at + 8),
-                checksum: Layout.load(bytes, at + 16))
+                offset: FileFormat.load(bytes, at), length: FileFormat.load(bytes, at + 8),
+                checksum: FileFormat.load(bytes, at + 16))
         }
     }
 }

@@ -14,7 +14,7 @@ struct IncomingSnapshot {
     private var received: UInt64 = 0
 
     var file: FileName { .snapshotIncoming(shard, index) }
-    var isWhole: Bool { received == sections.reduce(0) { $0 + $1.length } }
+    var hasAllBytes: Bool { received == sections.reduce(0) { $0 + $1.length } }
 
     init(shard: ShardID, index: LogIndex, sectionBytes: [UInt64], _ disk: inout DiskRequests) {
         id = disk.nextID

@@ -126,7 +126,7 @@ extension NodeLog {
     /// - Precondition: as for `writeCheckpoint`.
     package mutating func finishSnapshot(at head: SnapshotHead, ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
-        guard let snapshot, snapshot.isWhole else { preconditionFailure("the end of no snapshot, or of a part") }
+        guard let snapshot, snapshot.hasAllBytes else { preconditionFailure("the end of no snapshot, or of a part") }
         self.snapshot = nil
         logs[slot(snapshot.shard)].checkpoints.complete(snapshot, at: head, &disk)
     }

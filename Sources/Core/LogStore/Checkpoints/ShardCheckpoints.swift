@@ -76,8 +76,8 @@ struct ShardCheckpoints {
         begin(header, in: file, &disk)
         for (section, slabs) in zip(header.sections, content.sections) where section.length > 0 {
             var offset = section.offset
-            for start in stride(from: 0, to: slabs.count, by: Layout.maximumBatchPayloads) {
-                let some = Array(slabs[start...].prefix(Layout.maximumBatchPayloads))
+            for start in stride(from: 0, to: slabs.count, by: FileFormat.maximumBatchPayloads) {
+                let some = Array(slabs[start...].prefix(FileFormat.maximumBatchPayloads))
                 disk.emit(.write(file, offset: offset, some), .background, .checkpointStep(shard))
                 offset = some.reduce(offset) { $0 + UInt64($1.count) }
             }

@@ -150,7 +150,7 @@ extension NodeLog {
         let length = Int(ref.length)
         if offset == 0, length == bytes.count { return bytes }
         guard offset >= 0, offset + length <= bytes.count else { return nil }
-        return Slab(copying: Layout.slice(bytes.bytes, offset, length))
+        return Slab(copying: FileFormat.slice(bytes.bytes, offset, length))
     }
 
     /// Makes a hole of an entry that cannot be read back.

@@ -29,7 +29,7 @@ enum LogEnding: Equatable {
         } else if newest.fileSize >= newest.size {
             self = .open
         } else {
-            let isEndVisible = !resolution.hasTornTail && newest.fileSize >= resolution.end + Layout.alignment
+            let isEndVisible = !resolution.hasTornTail && newest.fileSize >= resolution.end + FileFormat.alignment
             self = isEndVisible ? .short : .lost(next: next)
         }
     }

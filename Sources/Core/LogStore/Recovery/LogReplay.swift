@@ -8,7 +8,7 @@ import SuanpanWire
 /// list of files ──▶ identity ──▶ headers of spare and checkpoints ──▶ segments, oldest first (SegmentReader)
 ///               ──▶ memberships that are not in memory yet ──▶ `events`, and the log continues from the other values
 /// ```
-final class Recovery {
+final class LogReplay {
     private enum Step {
         case listing
         case identity
@@ -76,9 +76,9 @@ final class Recovery {
         case .segment: if let content = try reader?.take(bytes, &disk) { takeSegment(content, &disk) }
         case .memberships:
             let (slot, found) = memberships.removeFirst()
-            let isWhole =
+            let isIntact =
                 bytes?.count == Int(found.header.payloadLength) && bytes?.checksum == found.header.payloadChecksum
-            shards[slot].take(found, isWhole ? bytes : nil)
+            shards[slot].take(found, isIntact ? bytes : nil)
             readMembership(&disk)
         }
     }
@@ -126,7 +126,7 @@ final class Recovery {
     }
 
     private func takeSpare(_ bytes: Slab, _ disk: inout DiskRequests) {
-        let header = FileHeader(bytes.bytes, magic: Layout.segmentMagic)
+        let header = FileHeader(bytes.bytes, magic: FileFormat.segmentMagic)
         if let header, header.owner == owner, header.size <= spareSize ?? 0 { spare = header }
         readCheckpoint(&disk)
     }
@@ -191,7 +191,7 @@ final class Recovery {
             seal(footer)
         case .table(let records, let footer):
             for record in records {
-                replay(.record(ScannedRecord(header: record, isWhole: !record.isUnreadable)), segment: number)
+                replay(.record(ScannedRecord(header: record, isIntact: !record.isUnreadable)), segment: number)
             }
             seal(footer)
         case .batches(let resolution, let generation):
@@ -223,7 +223,7 @@ final class Recovery {
         switch item {
         case .record(let record):
             guard let slot = slots[record.header.shard] else { return }
-            segments.add(record.header, slot: slot, isReadable: record.isWhole)
+            segments.add(record.header, slot: slot, isReadable: record.isIntact)
             shards[slot].take(record, segment: segment)
         case .damage(let offset, let damaged, let hardDamaged):
             for slot in shards.indices where damaged.contains(shards[slot].shard) {

@@ -8,7 +8,7 @@ import SuanpanWire
 /// the generation. So the log never confuses its batches with old batches that an earlier generation left in the file.
 ///
 /// ```
-/// Recovery ──▶ create the first segment, if there is none ──▶ write the identity file
+/// LogReplay ──▶ create the first segment, if there is none ──▶ write the identity file
 ///          ──▶ sync the active segment ──▶ write the first batch of this generation ──▶ .recovered
 /// ```
 extension NodeLog {
@@ -16,7 +16,7 @@ extension NodeLog {
     enum Phase {
         /// `recover` was not called yet.
         case closed
-        case reading(Recovery)
+        case reading(LogReplay)
         /// The first batch of this generation is not durable yet. The owner gets these events as soon as it is.
         case opening([LogEvent])
         case running
@@ -31,33 +31,33 @@ extension NodeLog {
     package mutating func recover(_ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         guard case .closed = phase else { preconditionFailure("recovered twice") }
-        phase = .reading(Recovery(owner: owner, shards: shards, slots: slots, segments: segments, &disk))
+        phase = .reading(LogReplay(owner: owner, shards: shards, slots: slots, segments: segments, &disk))
     }
 
     mutating func recoveryStep(_ result: DiskCompletion.Result, _ events: inout [LogEvent]) {
-        guard case .reading(let recovery) = phase else { return }
+        guard case .reading(let replay) = phase else { return }
         do {
-            try recovery.take(result, &disk)
-            if let events = recovery.events { goOn(from: recovery, events) }
+            try replay.take(result, &disk)
+            if let events = replay.events { continueLog(from: replay, events) }
         } catch {
             phase = .failed
             events.append(.recoveryFailed(error))
         }
     }
 
-    private mutating func goOn(from recovery: Recovery, _ events: [LogEvent]) {
+    private mutating func continueLog(from replay: LogReplay, _ events: [LogEvent]) {
         phase = .opening(events)
-        logs = recovery.shards.map { ShardLog($0) }
-        segments = recovery.segments
-        active = recovery.active
-        active.ending = recovery.ending
+        logs = replay.shards.map { ShardLog($0) }
+        segments = replay.segments
+        active = replay.active
+        active.ending = replay.ending
         switch active.ending {
         case .sealed(let size): if size == spare.size { spare.adopt() }
         // A spare with a later number shows the loss too.
-        case .lost(let next) where recovery.spare?.number == next: break
+        case .lost(let next) where replay.spare?.number == next: break
         case .open, .short, .lost: disk.emit(.remove(.spareSegment), .background, .ignore)
         }
-        batches = WriteBatchesInFlight(generation: recovery.highestGeneration + 1, lastNumber: recovery.lastBatch)
+        batches = WriteBatchesInFlight(generation: replay.highestGeneration + 1, lastNumber: replay.lastBatch)
         if active.number == 0 {
             // Create the first segment before the first generation is saved. So if the identity file names a generation
             // and there are no segments, the next start knows that segments were lost.

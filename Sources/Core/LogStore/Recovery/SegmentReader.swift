@@ -107,7 +107,7 @@ struct SegmentReader {
     }
 
     private mutating func takeHeader(_ bytes: Slab, _ disk: inout DiskRequests) throws(RecoveryError) {
-        if let header = FileHeader(bytes.bytes, magic: Layout.segmentMagic) {
+        if let header = FileHeader(bytes.bytes, magic: FileFormat.segmentMagic) {
             try owner.check(header, of: .segment(number))
             // A header with another segment number was written to the wrong file, so its size may be wrong too. The
             // segment can still be used, because each batch contains its own address.
@@ -164,7 +164,7 @@ struct SegmentReader {
         isTableDamaged = true
         RareEvent.tableRebuilt.happened()
         if limit == nil, let following {
-            read(.nextBatch, of: following, offset: FileHeader.bytes, count: Layout.alignment, &disk)
+            read(.nextBatch, of: following, offset: FileHeader.bytes, count: FileFormat.alignment, &disk)
         } else {
             readWindow(&disk)
         }
@@ -204,11 +204,11 @@ struct SegmentReader {
         if isPatching {
             let bytes = block.map { Array($0.bytes) } ?? []
             patchwork += bytes
-            patchwork += repeatElement(0, count: Layout.alignment - bytes.count)
+            patchwork += repeatElement(0, count: FileFormat.alignment - bytes.count)
         }
         isPatching = patchwork.count < min(SegmentScan.window, size - windowStart)
         if isPatching {
-            read(.scanning, offset: windowStart + patchwork.count, count: Layout.alignment, &disk)
+            read(.scanning, offset: windowStart + patchwork.count, count: FileFormat.alignment, &disk)
             return nil
         }
         let window = Slab(patchwork)

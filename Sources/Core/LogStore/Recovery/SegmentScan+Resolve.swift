@@ -43,9 +43,9 @@ extension SegmentScan {
                 let batch = batches[next]
                 // No batch header says that this damaged batch was on disk. So the batch is an interrupted write, and
                 // the log ends before it.
-                if !batch.isWhole, synced <= here {
+                if !batch.isIntact, synced <= here {
                     RareEvent.tornTailCut.happened()
-                    if batch.hasWholeRecordBehindTorn { RareEvent.tornTailWithLaterRecord.happened() }
+                    if batch.hasIntactRecordBehindTorn { RareEvent.tornTailWithLaterRecord.happened() }
                     break
                 }
                 take(batch, &result)
@@ -73,7 +73,7 @@ extension SegmentScan {
         result.items += items(
             batch.records,
             lost: .damage(offset: header.address.offset, shards: header.shards, hardShards: header.hardShards))
-        if !batch.isWhole { result.isDamaged = true }
+        if !batch.isIntact { result.isDamaged = true }
         result.end = header.end
         result.lastBatch = header.number
     }

@@ -6,7 +6,7 @@ import SuanpanWire
 struct ScannedRecord {
     var header: RecordHeader
     /// Whether the payload has the right checksum.
-    var isWhole: Bool
+    var isIntact: Bool
     /// The payload of a membership, if a scan has read it. Other payloads are not kept.
     var payload: Slab?
 }
@@ -17,11 +17,13 @@ struct ScannedBatch {
     /// The log records in log order. `nil` stands for a record whose header cannot be read.
     var records: [ScannedRecord?]
 
-    var isWhole: Bool { records.allSatisfy { $0?.isWhole == true } }
+    var isIntact: Bool { records.allSatisfy { $0?.isIntact == true } }
 
     /// Whether an undamaged log record with a payload stands behind a damaged record.
-    var hasWholeRecordBehindTorn: Bool {
-        records.drop { $0?.isWhole == true }.contains { $0.map { $0.isWhole && $0.header.payloadLength > 0 } ?? false }
+    var hasIntactRecordBehindTorn: Bool {
+        records.drop { $0?.isIntact == true }.contains {
+            $0.map { $0.isIntact && $0.header.payloadLength > 0 } ?? false
+        }
     }
 }
 
@@ -63,7 +65,7 @@ struct SegmentScan {
     /// Log records from regions without a valid batch header. The key is the offset of the region.
     private(set) var salvaged: [Int: Salvage] = [:]
 
-    static let window = Layout.maximumBatchBytes
+    static let window = FileFormat.maximumBatchBytes
 
     /// Looks for batches in `bytes`, which come from the file offset `start` and are at most one window long. Returns
     /// the offset of the next window, or `nil` at the end of the segment.
@@ -80,12 +82,12 @@ struct SegmentScan {
                 let batch = Self.batch(header, rest)
                 batches.append(batch)
                 // Clients choose the bytes of their payments, and some may look like a batch header.
-                if batch.isWhole {
+                if batch.isIntact {
                     offset += header.length
                     continue
                 }
             }
-            offset += Layout.alignment
+            offset += FileFormat.alignment
         }
         return isLast ? nil : start + wanted
     }
@@ -95,7 +97,8 @@ struct SegmentScan {
         let records = (0..<header.recordCount).map { i -> ScannedRecord? in
             let at = WriteBatchHeader.size + i * RecordHeader.size
             guard at + RecordHeader.size <= bytes.count,
-                let record = RecordHeader(Layout.slice(bytes, at, RecordHeader.size)), record.batch == header.number,
+                let record = RecordHeader(FileFormat.slice(bytes, at, RecordHeader.size)),
+                record.batch == header.number,
                 record.payloadLength == 0
                     || Int(record.payloadOffset) >= header.address.offset + headersEnd
                         && Int(record.payloadOffset) + Int(record.payloadLength) <= header.end
@@ -110,11 +113,11 @@ struct SegmentScan {
         let length = Int(record.payloadLength)
         // The offset says nothing if there are no bytes.
         let at = length > 0 ? Int(record.payloadOffset) - base : 0
-        guard at >= 0, at + length <= bytes.count else { return ScannedRecord(header: record, isWhole: false) }
-        let payload = Layout.slice(bytes, at, length)
-        let isWhole = crc32c(payload) == record.payloadChecksum
+        guard at >= 0, at + length <= bytes.count else { return ScannedRecord(header: record, isIntact: false) }
+        let payload = FileFormat.slice(bytes, at, length)
+        let isIntact = crc32c(payload) == record.payloadChecksum
         return ScannedRecord(
-            header: record, isWhole: isWhole, payload: isWhole && record.wantsPayload ? Slab(copying: payload) : nil)
+            header: record, isIntact: isIntact, payload: isIntact && record.wantsPayload ? Slab(copying: payload) : nil)
     }
 
     /// Looks for log records in a region whose batch header is damaged. The record headers can still be found, because
@@ -124,10 +127,10 @@ struct SegmentScan {
         var batch: UInt64?
         var payloadsStart = bytes.count
         var payloadsEnd = offset
-        for slot in 0..<Layout.maximumBatchRecords {
+        for slot in 0..<FileFormat.maximumBatchRecords {
             let at = WriteBatchHeader.size + slot * RecordHeader.size
             guard at + RecordHeader.size <= payloadsStart else { break }
-            guard let record = RecordHeader(Layout.slice(bytes, at, RecordHeader.size)),
+            guard let record = RecordHeader(FileFormat.slice(bytes, at, RecordHeader.size)),
                 record.batch == batch ?? record.batch
             else { continue }
             if record.payloadLength > 0 {
@@ -145,11 +148,11 @@ struct SegmentScan {
         // A device loses whole sectors. If the headers end exactly at the end of a sector, the zeros behind them may
         // have been more headers.
         let isGapless =
-            !records.isEmpty && !records.contains { $0 == nil } && headersEnd % Layout.sector != 0
+            !records.isEmpty && !records.contains { $0 == nil } && headersEnd % FileFormat.sector != 0
             && bytes[headersEnd..<max(headersEnd, payloadsStart)].allSatisfy { $0 == 0 }
         if !records.isEmpty { RareEvent.recordsSalvaged.happened() }
         salvaged[offset] = Salvage(
             records: records,
-            end: isGapless ? (payloadsEnd > offset ? payloadsEnd : offset + Layout.aligned(headersEnd)) : nil)
+            end: isGapless ? (payloadsEnd > offset ? payloadsEnd : offset + FileFormat.aligned(headersEnd)) : nil)
     }
 }

@@ -55,7 +55,7 @@ struct ShardReplay {
     mutating func take(_ record: ScannedRecord, segment: UInt64) {
         let header = record.header
         let address = LogAddress(segment: segment, offset: Int(header.payloadOffset))
-        if !record.isWhole { damage = address }
+        if !record.isIntact { damage = address }
         switch header.kind {
         case .entry: takeEntry(record, segment)
         case .repair: takeRepair(record, segment)
@@ -77,7 +77,7 @@ struct ShardReplay {
 
     /// Replays a row of a summary, and the later entries of its stretch.
     mutating func take(stretch row: RecordHeader, segment: UInt64) {
-        take(ScannedRecord(header: row, isWhole: !row.isUnreadable), segment: segment)
+        take(ScannedRecord(header: row, isIntact: !row.isUnreadable), segment: segment)
         let last = row.lastOfStretch
         guard last > row.index else { return }
         // The later entries of a stretch only extend the log. Repairs below the start only make entries readable.
@@ -90,7 +90,7 @@ struct ShardReplay {
         follower.previousTerm = row.term.rawValue
         while follower.index < last {
             follower.index = follower.index.next
-            take(ScannedRecord(header: follower, isWhole: true), segment: segment)
+            take(ScannedRecord(header: follower, isIntact: true), segment: segment)
         }
     }
 
@@ -104,7 +104,7 @@ struct ShardReplay {
         agree(at: header.index.previous, previous)
         tail.extend(to: header.index, header.term)
         index.cut(from: header.index)
-        if record.isWhole {
+        if record.isIntact {
             index.place(EntryRef(header), segment: segment)
             noteMembership(record, segment)
         }
@@ -118,7 +118,7 @@ struct ShardReplay {
         // payload is damaged, or if the repair of the entry before was lost.
         if header.previousTerm > 0 { correct(header.index.previous, Term(header.previousTerm)) }
         correct(header.index, header.term)
-        guard record.isWhole else { return }
+        guard record.isIntact else { return }
         index.place(EntryRef(header), segment: segment)
         configurations.removeAll { $0.index == header.index }
         noteMembership(record, segment)
@@ -317,10 +317,10 @@ struct ShardReplay {
     var recovered: RecoveredShard {
         let holes = index.gaps(after: tail.start.index, through: tail.last)
         var raft = tail.recovered(holes)
-        if tail.last > tail.start.index, raft.termRuns.first?.firstIndex != tail.start.index.next {
+        if tail.last > tail.start.index, raft.termSpans.first?.firstIndex != tail.start.index.next {
             // The log begins with a hole. Guess that the first entries of the hole have the same term as the log's
             // start.
-            raft.termRuns.insert(TermRun(firstIndex: tail.start.index.next, term: tail.start.term), at: 0)
+            raft.termSpans.insert(TermSpan(firstIndex: tail.start.index.next, term: tail.start.term), at: 0)
         }
         return RecoveredShard(shard: shard, raft: raft, checkpoints: checkpoints.infos, holes: holes)
     }

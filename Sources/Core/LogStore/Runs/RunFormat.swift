@@ -42,8 +42,8 @@ struct RunBlocks {
     func isIntact(_ number: Int, in bytes: UnsafeRawBufferPointer, first: Int) -> Bool {
         let offset = (number - first) * Self.size
         guard offset + Self.size <= bytes.count, let base = bytes.baseAddress else { return false }
-        return Layout.load(bytes, offset + 8, UInt64.self) == number
-            && Layout.load(bytes, offset) == checksum(base + offset)
+        return FileFormat.load(bytes, offset + 8, UInt64.self) == number
+            && FileFormat.load(bytes, offset) == checksum(base + offset)
     }
 
     func areIntact(_ numbers: Range<Int>, in bytes: UnsafeRawBufferPointer) -> Bool {
@@ -52,8 +52,8 @@ struct RunBlocks {
 
     /// The items of a page, or the codes of an outcome block. `position` counts the blocks in `bytes`.
     static func content(_ position: Int, of bytes: UnsafeRawBufferPointer, itemBytes: Int) -> UnsafeRawBufferPointer {
-        let count = Int(Layout.load(bytes, position * size + 4, UInt32.self))
-        return Layout.slice(bytes, position * size + headBytes, min(count, contentBytes / itemBytes) * itemBytes)
+        let count = Int(FileFormat.load(bytes, position * size + 4, UInt32.self))
+        return FileFormat.slice(bytes, position * size + headBytes, min(count, contentBytes / itemBytes) * itemBytes)
     }
 }
 
@@ -97,10 +97,10 @@ struct RunHeader {
 extension RunHeader {
     /// `nil` if the block is damaged, or belongs to another run.
     init?(_ bytes: UnsafeRawBufferPointer, of name: RunName, _ format: RunBlocks) {
-        guard format.areIntact(0..<1, in: bytes), Layout.load(bytes, 16) == Self.magic else { return nil }
-        let numbers = [32, 40, 48, 56].map { Int(Layout.load(bytes, $0, UInt64.self) & 0xFFFF_FFFF) }
+        guard format.areIntact(0..<1, in: bytes), FileFormat.load(bytes, 16) == Self.magic else { return nil }
+        let numbers = [32, 40, 48, 56].map { Int(FileFormat.load(bytes, $0, UInt64.self) & 0xFFFF_FFFF) }
         self.init(
-            name: name, startDigest: Layout.load(bytes, 24), capacity: numbers[1], filterBlocks: numbers[2],
+            name: name, startDigest: FileFormat.load(bytes, 24), capacity: numbers[1], filterBlocks: numbers[2],
             count: numbers[0], blocks: numbers[3])
         guard blocks >= firstPage + homePages, (filterBlocks > 0) == (capacity > 0) else { return nil }
     }

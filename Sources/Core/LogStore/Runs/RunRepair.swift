@@ -37,10 +37,10 @@ package final class RunRepair {
         self.disk = disk
         // Somebody may have removed or replaced the file while it was open.
         for lane in [DiskOperation.Lane.read, .runs] { disk.perform(.close(.run(run.name)), lane) }
-        readOn()
+        readNextBlocks()
     }
 
-    private func readOn() {
+    private func readNextBlocks() {
         guard !run.isRetired, !hasDiskFailed else { return isOver = true }
         let blocks = next == 0 ? 0..<1 : (next..<max(next, run.header?.blocks ?? 0)).prefix(Self.blocksAtOnce)
         guard !blocks.isEmpty else { return finish() }
@@ -50,7 +50,7 @@ package final class RunRepair {
             ownBlocks += blocks.count - wrong.count
             guard wrong.isEmpty else { return }
             if blocks.lowerBound == 0 { run.header = RunHeader(slab.bytes, of: name, run.format) }
-            readOn()
+            readNextBlocks()
         }
     }
 
@@ -66,7 +66,7 @@ package final class RunRepair {
         fetched += right.count * RunBlocks.size
         while let start = right.first {
             let count = right.enumerated().prefix { $1 == start + $0 }.count
-            let slab = Slab(copying: Layout.slice(bytes, (start - first) * RunBlocks.size, count * RunBlocks.size))
+            let slab = Slab(copying: FileFormat.slice(bytes, (start - first) * RunBlocks.size, count * RunBlocks.size))
             if start == 0 {
                 (header, run.header) = (slab, RunHeader(slab.bytes, of: name, run.format))
             } else {
@@ -74,13 +74,13 @@ package final class RunRepair {
             }
             right = right.dropFirst(count)
         }
-        if wrong.isEmpty { readOn() }
+        if wrong.isEmpty { readNextBlocks() }
     }
 
     /// No peer has the wanted blocks. The later ones are still worth a try if a peer has the run.
     package func giveUp() {
         (wrong, isComplete) = ([], false)
-        if isKnownToPeer { readOn() } else { isOver = true }
+        if isKnownToPeer { readNextBlocks() } else { isOver = true }
     }
 
     private func finish() {

@@ -93,7 +93,7 @@ extension RunSet {
         let (size, tagMask) = (kind.words * 8, kind.tagMask)
         let items = RunBlocks.content(0, of: page, itemBytes: size)
         func word(_ number: Int, of item: Int) -> UInt64 {
-            number < size / 8 ? Layout.load(items, item * size + number * 8) : 0
+            number < size / 8 ? FileFormat.load(items, item * size + number * 8) : 0
         }
         let count = items.count / size
         let at = (0..<count).partitionPoint {
@@ -115,7 +115,7 @@ extension RunSet {
             guard let file = files(.run(run.name)), let header = run.header else { return }
             for page in header.homePage(of: key.fingerprint)..<header.blocks
             where run.format.isIntact(page, in: file, first: 0) {
-                let (item, mayBeLater) = search(Layout.slice(file, page * RunBlocks.size, RunBlocks.size), for: key)
+                let (item, mayBeLater) = search(FileFormat.slice(file, page * RunBlocks.size, RunBlocks.size), for: key)
                 if let item { items.append(item) }
                 if !mayBeLater { break }
             }

@@ -31,7 +31,8 @@ struct ActiveSegment {
     /// Whether the segment has room for such a batch, and after it still for the summary and the table.
     func fits(bytes: Int, records: Int) -> Bool {
         let table = TableFooter.size + (recordCount + records) * RecordHeader.size
-        return end + Layout.aligned(bytes) + Layout.aligned(table + SegmentSummary.reserve(segmentBytes: size)) <= size
+        return end + FileFormat.aligned(bytes) + FileFormat.aligned(table + SegmentSummary.reserve(segmentBytes: size))
+            <= size
     }
 
     /// Adds a batch at `address`. `headers` are the headers of its log records.
@@ -57,13 +58,13 @@ struct ActiveSegment {
     func sealedTable(cluster: ClusterID, lastBatch: UInt64) -> (Slab, offset: Int)? {
         guard let footer = footer(cluster: cluster, lastBatch: lastBatch) else {
             precondition(tableFlags != 0, "the table would overwrite a batch")
-            let last = size - Layout.alignment
-            return last >= end ? (Slab([UInt8](repeating: 0, count: Layout.alignment)), last) : nil
+            let last = size - FileFormat.alignment
+            return last >= end ? (Slab([UInt8](repeating: 0, count: FileFormat.alignment)), last) : nil
         }
         let records = table.bytes.withUnsafeBytes { SegmentTable.records(in: $0) } ?? []
         var summary = SegmentSummary(table: records).encoded(for: footer)
         if tableStart - summary.count < end { summary = [] }
-        let offset = (tableStart - summary.count) / Layout.alignment * Layout.alignment
+        let offset = (tableStart - summary.count) / FileFormat.alignment * FileFormat.alignment
         var writer = WireWriter(reserving: size - offset)
         writer.zeros(tableStart - summary.count - offset)
         for part in [summary, table.bytes] { part.withUnsafeBytes { writer.raw($0) } }
@@ -87,7 +88,7 @@ extension ActiveSegment {
             switch item {
             case .record(let record):
                 var header = record.header
-                if !record.isWhole { header.detail |= RecordHeader.unreadableBit }
+                if !record.isIntact { header.detail |= RecordHeader.unreadableBit }
                 header.encode(into: &table)
             case .damage(let offset, let damaged, let hardDamaged):
                 for shard in shards where damaged.contains(shard) {

@@ -27,7 +27,7 @@ extension NodeLog {
             disk.emit(.sync(file), .write, .sealed)
         // The first segment of a log is filled with zeros completely before its use. Later segments are filled while
         // the log writes to the segment before them.
-        case .awaitingSpare where spare.isReady && (active.number > 0 || spare.isWhole):
+        case .awaitingSpare where spare.isReady && (active.number > 0 || spare.isZeroFilled):
             roll = .renaming
             spare.become(active.successor, &disk)
         case .awaitingSpare where spare.isMissing: prepareSpare()
@@ -56,7 +56,7 @@ extension NodeLog {
 
     mutating func prepareSpare() {
         spare.prepare(
-            FileHeader(magic: Layout.segmentMagic, owner: owner, number: active.successor, size: spare.size), &disk)
+            FileHeader(magic: FileFormat.segmentMagic, owner: owner, number: active.successor, size: spare.size), &disk)
     }
 
     /// Continues to fill the spare segment with zeros, if the zeros are behind. Only one piece is in flight at a time,

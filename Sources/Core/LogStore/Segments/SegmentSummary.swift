@@ -66,7 +66,7 @@ struct SegmentSummary {
     /// The size of the summary with which `bytes` end, if its trailer is right.
     static func size(endOf bytes: UnsafeRawBufferPointer) -> Int? {
         guard bytes.count >= trailerBytes else { return nil }
-        let count = Int(Layout.load(bytes, bytes.count - trailerBytes, UInt32.self))
+        let count = Int(FileFormat.load(bytes, bytes.count - trailerBytes, UInt32.self))
         return count > 0 ? count * RecordHeader.size + trailerBytes : nil
     }
 
@@ -74,9 +74,9 @@ struct SegmentSummary {
     init?(endOf bytes: UnsafeRawBufferPointer, footer: TableFooter) {
         guard let size = Self.size(endOf: bytes), size <= bytes.count else { return nil }
         let start = bytes.count - size
-        let checksum = crc32c(Layout.slice(bytes, start, size - 4), from: footer.tableChecksum)
-        guard checksum == Layout.load(bytes, bytes.count - 4, UInt32.self),
-            let rows = SegmentTable.records(in: Layout.slice(bytes, start, size - Self.trailerBytes))
+        let checksum = crc32c(FileFormat.slice(bytes, start, size - 4), from: footer.tableChecksum)
+        guard checksum == FileFormat.load(bytes, bytes.count - 4, UInt32.self),
+            let rows = SegmentTable.records(in: FileFormat.slice(bytes, start, size - Self.trailerBytes))
         else { return nil }
         self.rows = rows
     }

@@ -12,7 +12,7 @@ final class SegmentTable {
     static func records(in bytes: UnsafeRawBufferPointer) -> [RecordHeader]? {
         guard bytes.count % RecordHeader.size == 0 else { return nil }
         let records = stride(from: 0, to: bytes.count, by: RecordHeader.size).compactMap {
-            RecordHeader(Layout.slice(bytes, $0, RecordHeader.size))
+            RecordHeader(FileFormat.slice(bytes, $0, RecordHeader.size))
         }
         return records.count == bytes.count / RecordHeader.size ? records : nil
     }

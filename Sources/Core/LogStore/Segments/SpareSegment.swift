@@ -34,7 +34,7 @@ struct SpareSegment {
     /// Whether the file can become a segment. It cannot while a piece of zeros is being written, because these zeros
     /// could overwrite the first batches.
     var isReady: Bool { state == .ready && !isFilling }
-    var isWhole: Bool { filled == size }
+    var isZeroFilled: Bool { filled == size }
 
     /// Starts to create the file, unless the file exists or is being created.
     mutating func prepare(_ header: FileHeader, _ disk: inout DiskRequests) {

@@ -19,8 +19,8 @@ struct TableFooter {
 
     func encode(into writer: inout WireWriter) {
         let start = writer.count
-        writer.u64(Layout.tableMagic)
-        writer.u32(Layout.formatVersion)
+        writer.u64(FileFormat.tableMagic)
+        writer.u32(FileFormat.formatVersion)
         writer.u32(UInt32(recordCount))
         writer.cluster(cluster)
         writer.u64(segment)
@@ -38,16 +38,17 @@ struct TableFooter {
 extension TableFooter {
     /// Reads the footer of a segment. Returns `nil` if the footer is damaged or belongs to another segment.
     init?(_ bytes: UnsafeRawBufferPointer, cluster: ClusterID, segment: UInt64, size: Int) {
-        guard bytes.count == Self.size, Layout.load(bytes, 0, UInt64.self) == Layout.tableMagic,
-            Layout.isIntact(bytes), ClusterID(bytes, 16) == cluster, Layout.load(bytes, 32, UInt64.self) == segment
+        guard bytes.count == Self.size, FileFormat.load(bytes, 0, UInt64.self) == FileFormat.tableMagic,
+            FileFormat.isIntact(bytes), ClusterID(bytes, 16) == cluster,
+            FileFormat.load(bytes, 32, UInt64.self) == segment
         else { return nil }
         self.cluster = cluster
         self.segment = segment
-        recordCount = Int(Layout.load(bytes, 12, UInt32.self))
-        lastBatch = Layout.load(bytes, 40)
-        end = Int(Layout.load(bytes, 48, UInt32.self))
-        flags = Layout.load(bytes, 52)
-        tableChecksum = Layout.load(bytes, 56)
+        recordCount = Int(FileFormat.load(bytes, 12, UInt32.self))
+        lastBatch = FileFormat.load(bytes, 40)
+        end = Int(FileFormat.load(bytes, 48, UInt32.self))
+        flags = FileFormat.load(bytes, 52)
+        tableChecksum = FileFormat.load(bytes, 56)
         guard end + recordCount * RecordHeader.size + Self.size <= size else { return nil }
     }
 }

@@ -18,7 +18,7 @@ struct ShardSet: Sendable {
 
 extension ShardSet {
     init(_ bytes: UnsafeRawBufferPointer, _ offset: Int) {
-        for i in 0..<5 { words[i] = Layout.load(bytes, offset + 8 * i) }
+        for i in 0..<5 { words[i] = FileFormat.load(bytes, offset + 8 * i) }
     }
 }
 

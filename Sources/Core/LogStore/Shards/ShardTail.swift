@@ -13,7 +13,7 @@ struct LogStart {
 struct ShardTail {
     var start = LogStart()
     /// The terms of the entries above the start.
-    var runs: [TermRun] = []
+    var spans: [TermSpan] = []
     var last = LogIndex.zero
     /// The memberships above the start, in ascending order.
     var configurations: [(index: LogIndex, membership: Membership)] = []
@@ -23,27 +23,27 @@ struct ShardTail {
     /// The term in which the fence was set. The node does not use this term. It helps people who examine the log.
     var fenceTerm = Term.zero
 
-    var lastTerm: Term { runs.last?.term ?? start.term }
+    var lastTerm: Term { spans.last?.term ?? start.term }
 
     /// The term of the entry at `index`, or `nil` if the log does not reach this index.
     func term(at index: LogIndex) -> Term? {
         if index == start.index { return start.term }
         guard index > start.index, index <= last else { return nil }
-        let next = runs.partitionPoint { $0.firstIndex <= index }
-        return next > 0 ? runs[next - 1].term : start.term
+        let next = spans.partitionPoint { $0.firstIndex <= index }
+        return next > 0 ? spans[next - 1].term : start.term
     }
 
     /// Extends the log up to the entry at `index`. If entries before it are missing, they were lost, and only the term
     /// of the last entry is known.
     mutating func extend(to index: LogIndex, _ term: Term) {
         guard index > last else { return }
-        if lastTerm != term || runs.isEmpty { runs.append(TermRun(firstIndex: index, term: term)) }
+        if lastTerm != term || spans.isEmpty { spans.append(TermSpan(firstIndex: index, term: term)) }
         last = index
     }
 
     mutating func truncate(from index: LogIndex) {
         guard index <= last else { return }
-        while let run = runs.last, run.firstIndex >= index { runs.removeLast() }
+        while let span = spans.last, span.firstIndex >= index { spans.removeLast() }
         while let newest = configurations.last, newest.index >= index { configurations.removeLast() }
         last = max(index.previous, start.index)
     }
@@ -52,12 +52,12 @@ struct ShardTail {
     /// the log and the new start agree about the entry there (Raft §7). If `keep` is false, all entries are dropped.
     mutating func move(to new: LogStart, keepingSuffix keep: Bool) {
         if keep {
-            while runs.count > 1, runs[1].firstIndex <= new.index + 1 { runs.removeFirst() }
-            if let first = runs.first, first.firstIndex <= new.index { runs[0].firstIndex = new.index.next }
-            if last == new.index { runs = [] }
+            while spans.count > 1, spans[1].firstIndex <= new.index + 1 { spans.removeFirst() }
+            if let first = spans.first, first.firstIndex <= new.index { spans[0].firstIndex = new.index.next }
+            if last == new.index { spans = [] }
             configurations.removeAll { $0.index <= new.index }
         } else {
-            runs = []
+            spans = []
             configurations = []
             last = new.index
         }
@@ -69,10 +69,10 @@ struct ShardTail {
         guard index > start.index, index <= last, self.term(at: index) != term else { return }
         let before = index.previous == start.index ? nil : self.term(at: index.previous)
         let after = index == last ? nil : self.term(at: index.next)
-        runs.removeAll { $0.firstIndex == index || $0.firstIndex == index.next }
-        if before != term { runs.append(TermRun(firstIndex: index, term: term)) }
-        if let after, after != term { runs.append(TermRun(firstIndex: index.next, term: after)) }
-        runs.sort { $0.firstIndex < $1.firstIndex }
+        spans.removeAll { $0.firstIndex == index || $0.firstIndex == index.next }
+        if before != term { spans.append(TermSpan(firstIndex: index, term: term)) }
+        if let after, after != term { spans.append(TermSpan(firstIndex: index.next, term: after)) }
+        spans.sort { $0.firstIndex < $1.firstIndex }
     }
 
     /// Sets the membership that the entry at `index` contains.
@@ -95,7 +95,7 @@ struct ShardTail {
     func recovered(_ holes: [IndexRange]) -> RecoveredState {
         RecoveredState(
             hardState: hard, membership: start.membership, snapshotIndex: start.index, snapshotTerm: start.term,
-            termRuns: runs, lastIndex: last, configurationEntries: configurations.map { ($0.index, $0.membership) },
+            termSpans: spans, lastIndex: last, configurationEntries: configurations.map { ($0.index, $0.membership) },
             fence: holes.isEmpty ? fence : fence.union(.noCampaign), holeIndex: holes.first?.from,
             guessed: guesses(holes))
     }

@@ -73,7 +73,8 @@ extension NodeLog {
     private mutating func stage(_ record: StagedRecord) {
         precondition(isRunning, "appended before recovery or after a failure")
         precondition(
-            record.bytes <= min(Layout.maximumBatchBytes, options.segmentBytes) / 2, "a record larger than half a batch"
+            record.bytes <= min(FileFormat.maximumBatchBytes, options.segmentBytes) / 2,
+            "a record larger than half a batch"
         )
         staged.append(record)
     }

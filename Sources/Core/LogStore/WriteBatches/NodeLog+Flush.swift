@@ -35,7 +35,7 @@ extension NodeLog {
         guard isRunning, staged.isEmpty, batches.isEmpty, roll == .none, active.opening == 0, !batches.isLastClosing
         else { return }
         // The table of a full segment does the same as the mark.
-        guard active.fits(bytes: Layout.alignment, records: 0) else {
+        guard active.fits(bytes: FileFormat.alignment, records: 0) else {
             roll = .draining
             return advanceRoll()
         }
@@ -53,8 +53,8 @@ extension NodeLog {
             bytes += record.bytes
             payloads += record.payload == nil ? 0 : 1
             let records = opening.count + count + 1
-            guard count == 0 || bytes <= options.batchBytes, payloads <= Layout.maximumBatchPayloads,
-                records <= Layout.maximumBatchRecords, active.fits(bytes: bytes, records: records)
+            guard count == 0 || bytes <= options.batchBytes, payloads <= FileFormat.maximumBatchPayloads,
+                records <= FileFormat.maximumBatchRecords, active.fits(bytes: bytes, records: records)
             else { break }
             count += 1
         }
@@ -65,7 +65,7 @@ extension NodeLog {
         var (records, through, bytes) = staged.take(count)
         if !opening.isEmpty { records.insert(contentsOf: opening, at: 0) }
         let payloadBytes = records.reduce(0) { $0 + ($1.payload?.count ?? 0) }
-        let length = Layout.aligned(WriteBatchHeader.size + records.count * RecordHeader.size + payloadBytes)
+        let length = FileFormat.aligned(WriteBatchHeader.size + records.count * RecordHeader.size + payloadBytes)
         let address = active.address
         var batch = batches.next(flags: flags, at: address, length: length, recordCount: records.count)
         // The first slab will contain the headers. They are filled in below.
@@ -95,7 +95,8 @@ extension NodeLog {
             if logs[slot].place(header, of: record, in: address.segment) { filled.append(header.shard) }
         }
         active.append(
-            length: length, headers: Layout.slice(block.bytes, WriteBatchHeader.size, records.count * RecordHeader.size)
+            length: length,
+            headers: FileFormat.slice(block.bytes, WriteBatchHeader.size, records.count * RecordHeader.size)
         )
         block.zeros(block.room)
         slabs[0] = block.seal()

@@ -81,21 +81,21 @@ struct RecordHeader {
 extension RecordHeader {
     /// Reads a header. Returns `nil` if the checksum is wrong, or if the format does not know a value.
     init?(_ bytes: UnsafeRawBufferPointer) {
-        guard bytes.count == Self.size, let kind = RecordKind(rawValue: bytes[0]), Layout.isIntact(bytes) else {
+        guard bytes.count == Self.size, let kind = RecordKind(rawValue: bytes[0]), FileFormat.isIntact(bytes) else {
             return nil
         }
         self.kind = kind
         detail = bytes[1]
-        shard = Layout.id(bytes, 2)
-        payloadLength = Layout.load(bytes, 4)
-        payloadOffset = Layout.load(bytes, 8)
-        payloadChecksum = Layout.load(bytes, 12)
-        term = Layout.id(bytes, 16)
-        index = Layout.id(bytes, 24)
-        batch = Layout.load(bytes, 32)
-        extra = Layout.load(bytes, 40)
-        previousTerm = Layout.load(bytes, 48)
-        recordCount = Layout.load(bytes, 56)
+        shard = FileFormat.id(bytes, 2)
+        payloadLength = FileFormat.load(bytes, 4)
+        payloadOffset = FileFormat.load(bytes, 8)
+        payloadChecksum = FileFormat.load(bytes, 12)
+        term = FileFormat.id(bytes, 16)
+        index = FileFormat.id(bytes, 24)
+        batch = FileFormat.load(bytes, 32)
+        extra = FileFormat.load(bytes, 40)
+        previousTerm = FileFormat.load(bytes, 48)
+        recordCount = FileFormat.load(bytes, 56)
         guard Int(shard.rawValue) < ShardSet.capacity else { return nil }
     }
 

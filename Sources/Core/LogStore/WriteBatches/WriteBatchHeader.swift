@@ -31,8 +31,8 @@ struct WriteBatchHeader {
 
     func encode(into writer: inout some ByteSink & ~Copyable, owner: NodeIdentity) {
         let start = writer.count
-        writer.u32(Layout.batchMagic)
-        writer.u16(Layout.version)
+        writer.u32(FileFormat.batchMagic)
+        writer.u16(FileFormat.version)
         writer.u16(flags)
         owner.encode(into: &writer)
         writer.id(address)
@@ -52,20 +52,21 @@ extension WriteBatchHeader {
     /// Reads the header of the batch at `address`. Returns `nil` if the bytes are damaged, or were written for another
     /// address or by another node.
     init?(_ bytes: UnsafeRawBufferPointer, at address: LogAddress, segmentBytes: Int, owner: NodeIdentity) {
-        guard bytes.count >= Self.size, Layout.load(bytes, 0, UInt32.self) == Layout.batchMagic,
-            Layout.isIntact(Layout.slice(bytes, 0, Self.size)), Layout.load(bytes, 4, UInt16.self) == Layout.version,
-            NodeIdentity(bytes, 8) == owner, Layout.load(bytes, 32, UInt64.self) == address.rawValue
+        guard bytes.count >= Self.size, FileFormat.load(bytes, 0, UInt32.self) == FileFormat.batchMagic,
+            FileFormat.isIntact(FileFormat.slice(bytes, 0, Self.size)),
+            FileFormat.load(bytes, 4, UInt16.self) == FileFormat.version,
+            NodeIdentity(bytes, 8) == owner, FileFormat.load(bytes, 32, UInt64.self) == address.rawValue
         else { return nil }
-        flags = Layout.load(bytes, 6)
+        flags = FileFormat.load(bytes, 6)
         self.address = address
-        number = Layout.load(bytes, 40)
-        synced = Layout.id(bytes, 48)
-        generationStart = Layout.id(bytes, 56)
-        length = Int(Layout.load(bytes, 64, UInt32.self))
-        recordCount = Int(Layout.load(bytes, 68, UInt32.self))
+        number = FileFormat.load(bytes, 40)
+        synced = FileFormat.id(bytes, 48)
+        generationStart = FileFormat.id(bytes, 56)
+        length = Int(FileFormat.load(bytes, 64, UInt32.self))
+        recordCount = Int(FileFormat.load(bytes, 68, UInt32.self))
         shards = ShardSet(bytes, 72)
         hardShards = ShardSet(bytes, 112)
-        guard length % Layout.alignment == 0, length > 0, length <= Layout.maximumBatchBytes,
+        guard length % FileFormat.alignment == 0, length > 0, length <= FileFormat.maximumBatchBytes,
             address.offset + length <= segmentBytes, Self.size + recordCount * RecordHeader.size <= length
         else { return nil }
     }

@@ -30,16 +30,16 @@ package struct PaymentSample: Sendable {
     private static let slowMs = 500.0
 
     /// The newest first.
-    private var latest: [FeedLine] = []
-    private var requests: [ParticipantID: [FeedLine]] = [:]
+    private var latest: [PaymentNotification] = []
+    private var requests: [ParticipantID: [PaymentNotification]] = [:]
     private var responses: [ParticipantID: [Response]] = [:]
     /// How many authorisation requests to each bank all samples have had.
     private var seen: [ParticipantID: Int] = [:]
 
     package init() {}
 
-    package mutating func add(_ lines: [FeedLine]) {
-        var ended: [FeedLine] = []
+    package mutating func add(_ lines: [PaymentNotification]) {
+        var ended: [PaymentNotification] = []
         for line in lines where line.payment.kind?.isPayment == true {
             guard line.decision.outcome == .reserved else {
                 ended.append(line)
@@ -58,26 +58,26 @@ package struct PaymentSample: Sendable {
     }
 
     /// The authorisation requests whose outcomes are wanted. They go back to `resolve`.
-    package mutating func takeRequests() -> [FeedLine] {
+    package mutating func takeRequests() -> [PaymentNotification] {
         defer { requests = [:] }
         return Array(requests.values.joined())
     }
 
-    package mutating func resolve(_ requests: [FeedLine], _ decisions: [Decision], now: WallTime) {
+    package mutating func resolve(_ requests: [PaymentNotification], _ decisions: [Decision], now: WallTime) {
         for (request, end) in zip(requests, decisions) where end.status == .decided {
             guard let outcome = end.outcome, outcome != .voided else { continue }
             if outcome == .reserved {
                 add([request])
             } else {
                 let micros = Double(end.ledgerTime.rawValue) - Double(request.decision.ledgerTime.rawValue)
-                note(FeedLine(end, request.payment), outcome.isSilence ? nil : micros / 1e3)
+                note(PaymentNotification(end, request.payment), outcome.isSilence ? nil : micros / 1e3)
             }
         }
         let oldest = Double(max(now, latest.first?.decision.ledgerTime ?? now).rawValue) - Traffic.seconds * 1e6
         responses = responses.mapValues { $0.filter { Double($0.time.rawValue) > oldest } }.filter { !$0.value.isEmpty }
     }
 
-    private mutating func note(_ line: FeedLine, _ milliseconds: Double?) {
+    private mutating func note(_ line: PaymentNotification, _ milliseconds: Double?) {
         guard let bank = line.payment.authoriser else { return }
         responses[bank, default: []].append((line.decision.ledgerTime, milliseconds))
     }

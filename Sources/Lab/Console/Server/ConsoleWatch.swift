@@ -120,7 +120,7 @@ actor ConsoleWatch {
         } while (try? await Task.sleep(for: limits.clearingInterval)) != nil
     }
 
-    private func receive(_ lines: [FeedLine]) -> Bool {
+    private func receive(_ lines: [PaymentNotification]) -> Bool {
         state.sample.add(lines)
         room -= lines.count
         return room > 0

@@ -17,7 +17,9 @@ extension ClusterSource {
         return pages.mapValues { NodeMeters($0) }
     }
 
-    package nonisolated func follow(withRecent: Bool, _ receive: @Sendable ([FeedLine]) async -> Bool) async throws {
+    package nonisolated func follow(withRecent: Bool, _ receive: @Sendable ([PaymentNotification]) async -> Bool)
+        async throws
+    {
         let client = try await subscriber()
         let filter: FeedFilter = [.instructed, .authorisations]
         var silent = Set(client.clearingShards)

@@ -20,7 +20,7 @@ package protocol ConsoleSource: Sendable {
     /// Passes on new authorisation requests and outcomes, until `receive` returns `false`.
     ///
     /// - Parameter withRecent: whether some earlier ones come too.
-    func follow(withRecent: Bool, _ receive: @Sendable ([FeedLine]) async -> Bool) async throws
+    func follow(withRecent: Bool, _ receive: @Sendable ([PaymentNotification]) async -> Bool) async throws
     /// The decisions about these ids, in the same order.
     func outcomes(of ids: [TransactionID]) async throws -> [Decision]
     /// Sends a payment that a simulated bank authorises, and waits a few seconds for its outcome.

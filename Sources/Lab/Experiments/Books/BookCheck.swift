@@ -21,7 +21,7 @@ package struct BookCheck: Codable, Hashable, Sendable {
     /// Compares each direct participant's money at the central bank with its position in the ledger.
     package mutating func compare(_ bank: CentralBank, with positions: [PositionReply]) {
         for (id, own) in Dictionary(grouping: positions, by: \.participant.direct).sorted(by: { $0.key > $1.key }) {
-            let (held, ledger) = (bank.money(of: id), own.reduce(0) { $0 + $1.prefunded + $1.settled })
+            let (held, ledger) = (bank.balance(of: id), own.reduce(0) { $0 + $1.prefunded + $1.settled })
             guard held != ledger else { continue }
             errors[.settlement] =
                 "participant \(id) has \(Money(held, currency: own[0].currency)) at the central bank, but "

@@ -29,7 +29,7 @@ struct Layout: Sendable {
     var shards: Int { sums.count }
     var largest: Part { Part(shards: 1, share: sums[0]) }
 
-    /// The most that the fullest machine has. `Placement.spread` counts replicas and does not weigh them, so the
+    /// The most that the fullest machine has. `ShardPlacement.spread` counts replicas and does not weigh them, so the
     /// largest shards may meet on one machine.
     func fullest(of machines: Int, replicas: Int, cities: Int) -> Part {
         // The directory takes a place too. Only with one replica in each city is the spread exactly even.

@@ -20,7 +20,7 @@ final class Run {
         let begin: Double
         /// What each shard had accepted by then, by its number.
         let accepted: [UInt64]
-        var isWhole = false
+        var hasBecomeHealthy = false
         var isOver = false
 
         /// The shards that have accepted payments before, and none since the beginning of this time.
@@ -198,8 +198,8 @@ final class Run {
         let silent = state.silentShards(load.acceptedByShard)
         let (sample, seconds) = (sampler.last, clock.now - state.begin)
         let isHealthy = sample.time > state.begin && sample.status.isOperational
-        state.isWhole = state.isWhole || isHealthy && silent.isEmpty && faults.allSatisfy(\.isOver)
-        guard state.isWhole else {
+        state.hasBecomeHealthy = state.hasBecomeHealthy || isHealthy && silent.isEmpty && faults.allSatisfy(\.isOver)
+        guard state.hasBecomeHealthy else {
             if seconds > Self.timeout { noteOutage(silent) }
             return false
         }

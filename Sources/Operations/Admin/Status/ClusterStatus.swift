@@ -250,7 +250,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         return found
     }
 
-    private static func group(_ placement: Placement, reports: [NodeStatus]) -> Group {
+    private static func group(_ placement: ShardPlacement, reports: [NodeStatus]) -> Group {
         var views: [(node: NodeID, shard: NodeStatus.Shard)] = []
         for report in reports {
             for shard in report.shards where ShardID(shard.id) == placement.shard {

@@ -9,7 +9,7 @@ extension Archive {
     /// Passes outcomes to `receive` as the feed has sent them, in no particular order.
     ///
     /// - Parameter condition: SQL about the view `outcomes`.
-    package func outcomes(where condition: String, receive: ([FeedLine]) -> Void) async throws {
+    package func outcomes(where condition: String, receive: ([PaymentNotification]) -> Void) async throws {
         let encodings = ["DATE": "$ - DATE '1970-01-01'", "TIMESTAMP": "epoch_us($)", "BLOB": "hex($)"]
         let columns = Columns.outcomes.all.map { (encodings[$0.type] ?? "$").replacing("$", with: $0.name) }
         let sql = "SELECT \(columns.joined(separator: ", ")) FROM outcomes WHERE \(condition)"
@@ -25,12 +25,12 @@ extension Archive {
         }
     }
 
-    package func outcome(of id: TransactionID) async throws -> FeedLine? {
+    package func outcome(of id: TransactionID) async throws -> PaymentNotification? {
         let condition = """
             day = DATE '1970-01-01' + \(id.day.rawValue) AND debtor = \(id.debtor)
             AND instructing = \(id.instructing) AND sequence = \(id.sequence)
             """
-        var found: FeedLine?
+        var found: PaymentNotification?
         try await outcomes(where: condition) { found = $0.first ?? found }
         return found
     }

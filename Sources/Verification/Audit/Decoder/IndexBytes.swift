@@ -19,7 +19,7 @@ struct Slot: Hashable {
 }
 
 /// A version of a refund row, as memtables and sorted runs have it.
-struct RowBytes {
+struct EncodedRefundRow {
     static let size = 32
 
     /// The fingerprint and the original's day in one word.

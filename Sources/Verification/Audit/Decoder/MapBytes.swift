@@ -11,7 +11,7 @@ struct MapBytes {
     var losses: [(shard: Int, epoch: Epoch, certainAt: UInt64)] = []
 
     var cluster: ClusterID { topology.cluster }
-    var firstPlacements: [Placement] { topology.placements }
+    var firstPlacements: [ShardPlacement] { topology.placements }
 
     init(_ body: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(body)
@@ -21,11 +21,11 @@ struct MapBytes {
                 for _ in 0..<texts { _ = try reader.text("a name in the map") }
             }
         }
-        func placement(_ shard: UInt16) throws(DecodeError) -> Placement {
+        func placement(_ shard: UInt16) throws(DecodeError) -> ShardPlacement {
             let count = try reader.take(UInt8.self)
             guard (1...Limits.maximumReplicas).contains(Int(count)) else { throw DecodeError("\(count) replicas") }
             let nodes = try (0..<count).map { _ throws(DecodeError) in NodeID(try reader.take()) }
-            return Placement(shard: ShardID(shard), nodes: nodes)
+            return ShardPlacement(shard: ShardID(shard), nodes: nodes)
         }
         (number, founding) = (try reader.take(), try reader.take())
         _ = try reader.take(13, "the settings of the map")

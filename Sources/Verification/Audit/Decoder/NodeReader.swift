@@ -150,12 +150,12 @@ final class NodeReader: NumberedFiles {
     /// Adds a note for each damaged region of the log, and says what the node has repaired since. Call this after all
     /// reading: a repair stands further on in the log.
     func noteDamage() {
-        let isWhole = damage.contains { $0.record == nil } && logs.allSatisfy(\.isWhole)
+        let hasAllEntries = damage.contains { $0.record == nil } && logs.allSatisfy(\.hasAllEntries)
         for (text, record) in damage {
             if let record {
                 note(text + (hasGoodCopy(of: record) ? "; repaired since" : ""))
             } else {
-                note(text + (isWhole ? "; no entry is missing" : ""))
+                note(text + (hasAllEntries ? "; no entry is missing" : ""))
             }
         }
     }

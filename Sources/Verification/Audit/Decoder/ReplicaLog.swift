@@ -76,7 +76,7 @@ struct ReplicaLog {
     var last: UInt64 { floor + UInt64(refs.count) }
 
     /// Whether every entry of the node's segments can be read.
-    var isWhole: Bool { refs.dropFirst(Int(max(floor, base, startIndex) - floor)).allSatisfy(\.isReadable) }
+    var hasAllEntries: Bool { refs.dropFirst(Int(max(floor, base, startIndex) - floor)).allSatisfy(\.isReadable) }
 
     /// The entry at an index; `nil` outside the log, and for a hole.
     @inline(__always)

@@ -71,7 +71,7 @@ struct RunName {
             }
         }
         for _ in 0..<min(filters, UInt64(count)) { _ = next() }
-        let size = hasSlots ? Slot.size : RowBytes.size
+        let size = hasSlots ? Slot.size : EncodedRefundRow.size
         let room = Self.contentBytes / size
         let homes = UInt64((UInt128(capacity) * 8 + UInt128(7 * room - 1)) / UInt128(7 * room))
         let firstPage = blocks.checksums.count

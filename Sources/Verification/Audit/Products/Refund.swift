@@ -45,7 +45,7 @@ struct RefundBook {
 
     /// The key for the fingerprints of rows.
     var hash = SipKey(k0: 0, k1: 0)
-    /// By `RowBytes.key`.
+    /// By `EncodedRefundRow.key`.
     private(set) var rows: [UInt64: Row] = [:]
     /// What the replay believes that rows were at the border, because of a fact or for lack of one. `nil` = no row.
     private(set) var believed: [UInt64: Sum?] = [:]
@@ -109,7 +109,7 @@ struct RefundBook {
     }
 
     /// Takes the rows of a checkpoint's memtables, oldest first.
-    mutating func restore(_ versions: [RowBytes], border: UInt64) {
+    mutating func restore(_ versions: [EncodedRefundRow], border: UInt64) {
         self.border = border
         rows = [:]
         for row in versions { rows[row.key, default: Row()].versions.append(row.version) }

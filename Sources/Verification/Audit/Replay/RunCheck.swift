@@ -103,7 +103,7 @@ final class RunCheck {
     }
 
     private func takeRow(_ bytes: UnsafeRawBufferPointer, of run: RunName) {
-        let row = RowBytes(bytes)
+        let row = EncodedRefundRow(bytes)
         guard model.products.refunds.believed[row.key] != nil, run.ordinals.lowerBound < model.restored.border else {
             return
         }

@@ -90,7 +90,7 @@ extension ShardModel {
     func restore(memtables: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(memtables)
         var index = RestoredIndex()
-        var rows: [RowBytes] = []
+        var rows: [EncodedRefundRow] = []
         repeat {
             let isFirst = reader.offset == 0
             let head = try reader.take(32, "a memtable")
@@ -98,7 +98,9 @@ extension ShardModel {
             for _ in 0..<head.little(16, UInt32.self) {
                 index.add(Slot(fingerprint: try reader.take(), word: try reader.take()))
             }
-            for _ in 0..<head.little(20, UInt32.self) { rows.append(RowBytes(try reader.take(RowBytes.size, "a row"))) }
+            for _ in 0..<head.little(20, UInt32.self) {
+                rows.append(EncodedRefundRow(try reader.take(EncodedRefundRow.size, "a row")))
+            }
         } while reader.left > 0
         restored = index
         products.refunds.restore(rows, border: index.border)

@@ -27,7 +27,7 @@ extension ShardModel {
                 guard slot.outcome != outcomes.finalCode(at: slot.ordinal) else { return }
                 fault = "the slot of ordinal \(slot.ordinal) has the outcome \(slot.outcome), unlike the replay"
             } else {
-                let row = RowBytes(item)
+                let row = EncodedRefundRow(item)
                 rowCount += 1
                 guard rows[row.key]?.versions.last(where: { $0.ordinal < end }) != row.version else { return }
                 fault = "the row of ordinal \(slot.ordinal) is not the last one of the replay"

@@ -49,7 +49,7 @@ struct SimulatedBank {
     // MARK: Requests
 
     /// - Parameter authority: whose authorisation requests it handles. It also sees reservations of other authorisers.
-    mutating func received(_ part: FeedPart, as authority: Authority, at now: UInt64) {
+    mutating func received(_ part: NotificationBatch, as authority: Authority, at now: UInt64) {
         for line in part.lines where line.decision.outcome == .reserved {
             if line.payment.authoriser.map(authority.mayInstruct) == true { asked(line.payment, now) }
         }

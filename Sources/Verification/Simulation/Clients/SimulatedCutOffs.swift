@@ -109,7 +109,7 @@ extension World {
             let underWay = -Int128(open.first { $0.participant == owner }?.amount ?? 0)
             let sponsored = parameters.indirect.direct == owner ? [parameters.indirect] : []
             checker.account(
-                of: [owner] + sponsored, has: bank.money(of: owner), underWay: underWay,
+                of: [owner] + sponsored, has: bank.balance(of: owner), underWay: underWay,
                 settled: bank.lastWindow)
         }
     }

@@ -53,9 +53,9 @@ struct SimulatedDepositors {
         } else if mayDefault, random.oneIn(400 / parameters.cashPace) {
             // About every four seconds, at any pace.
             bank.behaviour.short = [owner]
-        } else if isWithdrawal, (1...1_000_000).contains(bank.money(of: owner)), random.oneIn(2) {
+        } else if isWithdrawal, (1...1_000_000).contains(bank.balance(of: owner)), random.oneIn(2) {
             // Some want everything, although they may need it for windows that are not settled.
-            amount = UInt64(bank.money(of: owner))
+            amount = UInt64(bank.balance(of: owner))
         }
         let participant = Participant(id: owner, kind: .bank, currency: parameters.currency(of: owner), netDebitCap: 0)
         // Whoever is short cannot deposit.

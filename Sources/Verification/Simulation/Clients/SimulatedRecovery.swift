@@ -8,7 +8,7 @@ final class SimulatedRecovery {
     /// How long the command may take after its confirmation, and after each restored part, in microseconds.
     private static let timeout: UInt64 = 10_000_000
 
-    private var recovery: Recovery
+    private var recovery: DisasterRecovery
     private let backup: VerifiedBackup?
     private var restore: BackupRestore?
     private var epoch = Epoch.zero
@@ -18,7 +18,7 @@ final class SimulatedRecovery {
     private var deadline = UInt64.max
     private(set) var isOver = false
 
-    init(_ recovery: Recovery, backup: VerifiedBackup?, diesAfter steps: Int?) {
+    init(_ recovery: DisasterRecovery, backup: VerifiedBackup?, diesAfter steps: Int?) {
         (self.recovery, self.backup, stepsLeft) = (recovery, backup, steps ?? .max)
     }
 

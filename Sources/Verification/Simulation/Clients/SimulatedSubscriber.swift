@@ -23,7 +23,7 @@ struct SimulatedListener {
     /// For a bank: the books before its oldest pending request.
     fileprivate var beforePending: Books?
     /// Every line ever received, with the position of the line that was booked before it.
-    private var received: [(line: FeedLine, previous: Int?)] = []
+    private var received: [(line: PaymentNotification, previous: Int?)] = []
     fileprivate var random: SeededRandom
 
     init(
@@ -60,7 +60,7 @@ struct SimulatedListener {
     }
 
     /// Takes back what is lost, and books what is new.
-    fileprivate mutating func book(_ part: FeedPart) {
+    fileprivate mutating func book(_ part: NotificationBatch) {
         let shard = part.shard.position
         while let last = books.newest[shard], let time = part.lostAfter, received[last].line.decision.ledgerTime > time
         {
@@ -75,7 +75,7 @@ struct SimulatedListener {
         books.cursor.pass(part)
     }
 
-    fileprivate func lines(of shard: ShardID) -> [FeedLine] {
+    fileprivate func lines(of shard: ShardID) -> [PaymentNotification] {
         guard let newest = books.newest[shard.position] else { return [] }
         return sequence(first: newest) { received[$0].previous }.map { received[$0].line }.reversed()
     }

@@ -75,7 +75,7 @@ extension Checker {
     ///
     /// - Parameter isExpired: whether payments of forgotten days may be missing.
     package func observed(
-        _ lines: [FeedLine], of shard: ShardID, to listener: FeedInterest, from: Ordinal, next: Ordinal,
+        _ lines: [PaymentNotification], of shard: ShardID, to listener: FeedInterest, from: Ordinal, next: Ordinal,
         isExpired: Bool
     ) {
         guard violation == nil, !isOutdated(shard) else { return }

@@ -13,7 +13,7 @@ extension Checker {
         let groups = track.last.compactMap { $0 }
         guard track.isDamaged, !track.files.isHarmed, !groups.isEmpty,
             groups.allSatisfy({ $0.raft.fence.isEmpty && $0.raft.hole == nil }),
-            shards.allSatisfy({ isWhole($0, track) }), areRunsWhole(track), hasIdentity(track)
+            shards.allSatisfy({ isLogIntact($0, track) }), areRunsIntact(track), hasIdentity(track)
         else { return }
         track.isDamaged = false
         repairCompletes.found()
@@ -26,7 +26,7 @@ extension Checker {
         } != nil
     }
 
-    private func isWhole(_ shard: ShardID, _ track: NodeTrack) -> Bool {
+    private func isLogIntact(_ shard: ShardID, _ track: NodeTrack) -> Bool {
         let (found, remembered) = (track.log.vote(of: shard), track.durableVotes[shard.position])
         guard found.term == remembered.term, found.vote == remembered.vote else { return false }
         var index = track.log.start(of: shard).next

@@ -7,7 +7,7 @@ import SuanpanWire
 /// and at the end.
 ///
 /// ```
-///  writes, syncs ──▶ LogFollower per node: what is durable ──▶ RecordTable: every entry ever written
+///  writes, syncs ──▶ LogFollower per node: what is durable ──▶ WrittenEntries: every entry ever written
 ///                                │                                    │
 ///  turns ──▶ GroupInspection ──▶ who committed first? ────────▶ ReferenceLog per shard ──▶ LiveReplay (audit's model)
 ///                                │                                    │                         │
@@ -39,7 +39,7 @@ package final class Checker {
     let arena = Arena()
     let collides: Bool
     /// These two have one element for each shard.
-    var tables: [RecordTable]
+    var tables: [WrittenEntries]
     var references: [ReferenceLog]
     /// The reports of closed windows.
     var reports: ReportTable
@@ -120,7 +120,7 @@ package final class Checker {
         replay = newReplay()
         begun = Array(repeating: .zero, count: count)
         oneHistory = OneHistory(shards: count)
-        tables = Array(repeating: RecordTable(), count: count)
+        tables = Array(repeating: WrittenEntries(), count: count)
         references = Array(repeating: ReferenceLog(), count: count)
         reports = ReportTable(shards: topology.shardCount)
         tracks = Array(repeating: nil, count: Int(topology.nodes.map(\.id.rawValue).max() ?? 0) + 1)

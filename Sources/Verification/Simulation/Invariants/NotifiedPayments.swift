@@ -53,7 +53,7 @@ struct NotifiedPayments: Invariant {
     /// - Parameter isAfterLoss: the end of a request may be lost, so that it looks open again. So may the expiry
     ///   of a day, of which the subscriber was told.
     mutating func observed(
-        _ lines: [FeedLine], of shard: ShardID, to listener: FeedInterest, from: Ordinal, next: Ordinal,
+        _ lines: [PaymentNotification], of shard: ShardID, to listener: FeedInterest, from: Ordinal, next: Ordinal,
         isExpired: Bool, isAfterLoss: Bool = false, _ replay: LiveReplay
     ) -> String? {
         var place: String { "shard \(shard), payments \(from) to \(next), \(listener)" }

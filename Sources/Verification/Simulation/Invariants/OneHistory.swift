@@ -150,7 +150,9 @@ extension Checker {
     var agreesOnLosses: Bool { begun.min() ?? .zero >= oneHistory.lostIn.max() ?? .zero }
 
     /// A subscriber has received the first frame of an epoch. `lines` are all that it has now.
-    func resumed(after part: FeedPart, with lines: [FeedLine], _ listener: FeedInterest, hasGaps: Bool) {
+    func resumed(
+        after part: NotificationBatch, with lines: [PaymentNotification], _ listener: FeedInterest, hasGaps: Bool
+    ) {
         guard violation == nil, !isOutdated(part.shard) else { return }
         let difference = notifiedPayments.observed(
             lines, of: part.shard, to: listener, from: .zero, next: part.next, isExpired: hasGaps, isAfterLoss: true,

@@ -28,7 +28,7 @@ extension Checker {
     }
 
     /// Whether a node lacks no sorted run, and none has damage that the node has not found yet.
-    func areRunsWhole(_ track: NodeTrack) -> Bool {
+    func areRunsIntact(_ track: NodeTrack) -> Bool {
         guard let engine = track.engine else { return false }
         return shards.allSatisfy { shard in
             engine.missingRunRecords(of: shard) == 0

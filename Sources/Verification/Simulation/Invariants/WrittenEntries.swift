@@ -12,7 +12,7 @@ struct KnownEntry {
 }
 
 /// Every entry of one shard that was ever written to a disk, by index and term.
-struct RecordTable {
+struct WrittenEntries {
     /// The entry that was seen first at each index, starting with index 1.
     private var first: [KnownEntry?] = []
     /// All other entries.

@@ -138,7 +138,9 @@ extension World {
     func moveVictims(_ fault: PlannedFault) {
         var random = SeededRandom(seed: fault.seed ^ 0x71C7_1A50)
         guard !parameters.isBeyondBudget, random.oneIn(2), hasAllVoters,
-            victims.allSatisfy({ machines[$0].isDeadForEver || isWhole(machines[$0]) && !awaitsWitness(machines[$0]) })
+            victims.allSatisfy({
+                machines[$0].isDeadForEver || isHealthyVoter(machines[$0]) && !awaitsWitness(machines[$0])
+            })
         else { return }
         victims = Self.draw(parameters.budget, of: living.map(\.position), &random)
         trace.add(.notice, at: now, node: fault.node, 0, "victims \(victims.map { $0 + 1 })")

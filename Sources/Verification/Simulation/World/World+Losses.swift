@@ -119,7 +119,7 @@ extension World {
 
     /// All nodes get images of their disks that were made at one moment.
     func copyBack(_ fault: PlannedFault) {
-        guard !disaster.isOpen, living.allSatisfy(isWhole), hasAllVoters, parameters.replicas > 1 else { return }
+        guard !disaster.isOpen, living.allSatisfy(isHealthyVoter), hasAllVoters, parameters.replicas > 1 else { return }
         let (epoch, images) = (disaster.recorded, machines.map { (disk: $0.disk.image(), replica: $0.replica) })
         heal(fault) { [unowned self] in
             guard !isHealing, !disaster.isOpen, disaster.recorded == epoch,
@@ -139,12 +139,12 @@ extension World {
 
     /// One node gets an older image of its disk, while its peers keep running. Only they can tell it.
     func copyBack(_ victim: Machine, _ fault: PlannedFault) {
-        guard let replica = victim.replica, isWhole(victim), parameters.replicas > 1 else { return }
+        guard let replica = victim.replica, isHealthyVoter(victim), parameters.replicas > 1 else { return }
         let (image, life, mapNumber) = (victim.disk.image(), victim.life, victim.engine?.map.number)
         let end = victim.engine?.logEndAddress ?? .zero
         heal(fault) { [unowned self] in
             let peers = machines.filter { $0 !== victim && $0.isInstalled }
-            guard !isHealing, !disaster.isOpen, victim.life == life, map.number == mapNumber, isWhole(victim),
+            guard !isHealing, !disaster.isOpen, victim.life == life, map.number == mapNumber, isHealthyVoter(victim),
                 victims.contains(victim.position), unnoticedImage == nil,
                 peers.allSatisfy({ $0.knowsLog(of: replica, beyond: end) })
             else { return }
@@ -197,7 +197,7 @@ extension World {
         }
         for command in disaster.commands where !command.isOver { command.tick(in: self) }
         guard !disaster.wantsRecovery, disaster.commands.isEmpty else { return }
-        if hasAllVoters, living.allSatisfy(isWhole) { return disaster.isOpen = false }
+        if hasAllVoters, living.allSatisfy(isHealthyVoter) { return disaster.isOpen = false }
         // A shard may lose its quorum later, if its members were changing.
         if now >= disaster.startsAt + 10_000_000 { callOperators(isForced: false) }
     }
@@ -209,7 +209,7 @@ extension World {
         } catch {
             return fail(OneHistory.name, OneHistory.rule, "\(error)")
         }
-        let recovery = Recovery(
+        let recovery = DisasterRecovery(
             nodes: map.topology.nodes, lost: machines.filter { $0.isDeadForEver || $0.isGone }.map(\.node),
             backup: verified?.content, isForced: disaster.isForced, recorded: disaster.recorded,
             number: disaster.random.next() | 1,
@@ -220,7 +220,7 @@ extension World {
     }
 
     /// Whether the operators accept a plan. If so, they record its epoch at the central bank.
-    func confirms(_ plan: Recovery.Plan, backup verified: VerifiedBackup?) -> Bool {
+    func confirms(_ plan: DisasterRecovery.Plan, backup verified: VerifiedBackup?) -> Bool {
         guard machines.allSatisfy({ $0.unmounted == nil }) else { return false }
         let sources = plan.sources.map { "\($0.shard) from node \($0.node) after \($0.end.index)" }
         trace.add(.fault, at: now, node: 0, plan.map.number, "epoch \(plan.map.epoch) is planned, with \(sources)")
@@ -244,7 +244,7 @@ extension World {
     }
 
     /// - Parameter plan: `nil` = nothing was lost.
-    func recovered(by plan: Recovery.Plan?) {
+    func recovered(by plan: DisasterRecovery.Plan?) {
         guard plan?.map.epoch ?? map.epoch >= disaster.recorded, plan != nil || !disaster.isForced else { return }
         if parameters.scenario != nil || disaster.isForced && plan?.sources.isEmpty == true { strikes(.newEpoch) }
         (disaster.wantsRecovery, disaster.isForced, disaster.usesBackup, disaster.imageEpoch) = (
@@ -254,7 +254,7 @@ extension World {
     }
 
     /// The operators do what the command's message says.
-    func refused(_ refusal: Recovery.Refusal) {
+    func refused(_ refusal: DisasterRecovery.Refusal) {
         if case .givenUp(let node) = refusal, machine(node).unmounted == nil { wipe(machine(node), downFor: 100_000) }
         // A node that crashed as it began a restore has an identity, and waits for a map that no peer has.
         guard case .silent(let nodes) = refusal, disaster.usesBackup else { return }

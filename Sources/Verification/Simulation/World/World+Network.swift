@@ -163,7 +163,7 @@ extension World {
     /// A subscriber gets nothing more while a window of bytes waits for it. The last frame may exceed the window.
     private func waitsForSubscriber(_ bytes: Int) {
         if bytes > parameters.feedWindow { strikes(.slowReader) }
-        let largest = parameters.feedWindow + FeedFrame.maximumLines * FeedLine.size + 4_096
+        let largest = parameters.feedWindow + FeedFrame.maximumLines * PaymentNotification.size + 4_096
         if bytes > largest {
             fail("BoundedMemory", BoundedMemory.rule, "\(bytes) bytes wait for a subscriber that does not read")
         }

@@ -136,7 +136,7 @@ extension World {
         _ = takesUpWork()
     }
 
-    private var isGoingOn: Bool { violation == nil && undecided == nil }
+    private var hasNoVerdict: Bool { violation == nil && undecided == nil }
 
     /// The cluster has not finished its work in time. That is a violation, unless it lacks something that no disk has.
     private func isStuck(_ details: String, _ name: String = "Liveness", _ rule: String = World.liveness) {
@@ -157,7 +157,7 @@ extension World {
         if !run(until: now + Self.healingTime, { !self.disaster.wantsRecovery }), violation == nil {
             isStuck("the recovery \(disaster.lastEnd); \(unfinished)")
         }
-        return isGoingOn
+        return hasNoVerdict
     }
 
     /// In some worlds, participants pay only what they have prefunded. Waits until they have prefunded enough.
@@ -173,7 +173,7 @@ extension World {
         if !run(until: now + Self.healingTime, { self.openOrders.isEmpty }), violation == nil {
             isStuck(([unfinished] + openOrders).joined(separator: "; "))
         }
-        return isGoingOn
+        return hasNoVerdict
     }
 
     private var areRunsBehind: Bool {
@@ -210,10 +210,10 @@ extension World {
             isStuck(unfinished)
         }
         let end = parameters.spares > 0 || map.epoch > .zero ? healingStart + Self.movingTime : limit
-        if isGoingOn, !isAtRest, !run(until: end, pause: 100_000, { self.isAtRest }), violation == nil {
+        if hasNoVerdict, !isAtRest, !run(until: end, pause: 100_000, { self.isAtRest }), violation == nil {
             isStuck((unmoved + [unfinished]).joined(separator: "; "), MapConverges.name, MapConverges.rule)
         }
-        if isGoingOn { awaitBackup() }
-        return isGoingOn
+        if hasNoVerdict { awaitBackup() }
+        return hasNoVerdict
     }
 }

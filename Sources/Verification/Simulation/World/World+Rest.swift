@@ -152,7 +152,7 @@ extension World {
     }
 
     /// Whether a node runs, votes wherever the map wants it, and no damage to its disk is left.
-    func isWhole(_ machine: Machine) -> Bool {
+    func isHealthyVoter(_ machine: Machine) -> Bool {
         guard let engine = machine.engine, engine.isRunning, machine.drain == nil, machine.unmounted == nil,
             !isReplaced(machine), !machine.isDamaged, !checker.isHarmed(machine.node),
             map.shards(of: machine.node).allSatisfy({ votes(machine, in: $0) })

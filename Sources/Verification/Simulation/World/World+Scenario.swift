@@ -151,7 +151,7 @@ extension World {
 
     /// Whether a node runs, and has caught up with its groups.
     private func isBack(_ node: Int) -> Bool {
-        guard isWhole(machines[node]) else { return false }
+        guard isHealthyVoter(machines[node]) else { return false }
         let all = statuses
         return all[node].indices.allSatisfy { group in
             let mine = all[node][group]

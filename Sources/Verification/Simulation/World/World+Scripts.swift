@@ -179,7 +179,7 @@ extension World {
         // The directory is idle, so the repair will be its last log record.
         victim.disk.flipBit(inFirst: Array("Shop ".utf8), of: .segment(1))
         noteDamage(of: victim, .damage, "a bit flipped in the name of a merchant")
-        try wait("the entry is repaired") { victim.engine?.metrics.repairedEntries ?? 0 > 0 && isWhole(victim) }
+        try wait("the entry is repaired") { victim.engine?.metrics.repairedEntries ?? 0 > 0 && isHealthyVoter(victim) }
         // In half of the worlds a new segment begins meanwhile.
         try waitForDecisions(parameters.draws.pick("decisions after the repair", [10, 500]))
         // The checker expects little of a disk that was damaged, and the leader would send lost entries again.

@@ -36,7 +36,7 @@ extension World {
         let sound = machines.filter { one in
             max(one.pausedUntil, one.diskStalledUntil) <= now && one.diskSlowness == 1 && one.slowness == 1
                 && one.syncDelay + one.readDelay == 0 && !one.disk.isFull && one.wallOffset == 0 && one.leap == 0
-                && isWhole(one) && one.engine?.shardsAwaitingDate == []
+                && isHealthyVoter(one) && one.engine?.shardsAwaitingDate == []
         }
         return checker.members.allSatisfy { members in
             let voters = sound.filter { $0.replica.map(members.isVoter) == true }

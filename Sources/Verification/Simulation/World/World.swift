@@ -102,7 +102,7 @@ package final class World {
         do throws(PlacementError) {
             topology = ClusterTopology(
                 cluster: ClusterID(high: 0x5155_414E_5041_4E00, low: parameters.seed), nodes: nodes,
-                placements: try Placement.spread(
+                placements: try ShardPlacement.spread(
                     shardCount: parameters.shards, replicas: parameters.replicas, nodes: nodes),
                 slots: SlotMap(shardCount: parameters.shards))
         } catch {

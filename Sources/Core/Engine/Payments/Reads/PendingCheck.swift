@@ -111,7 +111,7 @@ final class PendingCheck {
             decision.slot = UInt16(original.slot)
             decision.ledgerTime = original.ledgerTime
             decision.window = original.window
-            let line = FeedLine(decision, original.instruction)
+            let line = PaymentNotification(decision, original.instruction)
             if kind == .fetch, sender?.mayRead(line) == true { fetched = line.payment }
         } else {
             RareEvent.thirdPartyResponse.happened()
@@ -134,7 +134,7 @@ extension Authority {
 
     /// Whether a party gets the record too. A payment that never reached the creditor must not show it the payer's
     /// account.
-    fileprivate func mayRead(_ line: FeedLine) -> Bool {
+    fileprivate func mayRead(_ line: PaymentNotification) -> Bool {
         maySee(line.payment.id) || line.isShownToCreditor
     }
 }

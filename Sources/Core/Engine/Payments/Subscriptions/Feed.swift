@@ -54,9 +54,9 @@ final class Feed {
     /// Whether the subscriber must get a frame.
     var hasNotifications: Bool { lines.count > 0 || isExpired }
     var isFull: Bool { lineCount == FeedFrame.maximumLines }
-    var lineCount: Int { lines.count / FeedLine.size }
+    var lineCount: Int { lines.count / PaymentNotification.size }
 
-    func add(_ line: FeedLine) { withUnsafeBytes(of: line) { lines.raw($0) } }
+    func add(_ line: PaymentNotification) { withUnsafeBytes(of: line) { lines.raw($0) } }
 
     /// The payment that comes next may be missing, because its day is no longer retained.
     func miss() { isExpired = true }

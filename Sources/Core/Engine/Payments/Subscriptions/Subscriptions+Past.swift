@@ -245,7 +245,7 @@ extension Subscriptions {
             let decision = Decision(
                 outcome: outcome, status: .decided, slot: UInt16(slot), window: header.windows.open,
                 index: entry.index, shard: shard.shard, ledgerTime: header.ledgerTime)
-            notify(FeedLine(decision, payment), ordinal, feeds)
+            notify(PaymentNotification(decision, payment), ordinal, feeds)
         }
     }
 

@@ -183,14 +183,14 @@ final class Subscriptions: NodePart {
             let payment = entry.payload.bytes.loadUnaligned(
                 fromByteOffset: EntryHeader.recordOffset(slot), as: Instruction.self)
             let ordinal = Ordinal(first + UInt64(slot))
-            let line = FeedLine(decision, payment)
+            let line = PaymentNotification(decision, payment)
             shard.feeds.find(payment, ordinal, .live, audiences, concerned: line.recipients)
             if !shard.feeds.found.isEmpty { notify(line, ordinal, shard.feeds) }
         }
     }
 
     /// Adds a line to the feeds that were found for its payment, as far as the outcome concerns them.
-    func notify(_ line: FeedLine, _ ordinal: Ordinal, _ feeds: ShardFeeds) {
+    func notify(_ line: PaymentNotification, _ ordinal: Ordinal, _ feeds: ShardFeeds) {
         let concerned = line.recipients
         for (feed, events) in feeds.found where !events.isDisjoint(with: concerned) {
             if feed.state == .live, !feed.hasNotifications { changed.waiting.append(feed) }
@@ -287,7 +287,7 @@ extension Authority {
     }
 }
 
-extension FeedLine {
+extension PaymentNotification {
     /// The participants to notify. Payer and payee book accepted payments. Rejections concern who instructed them, and
     /// the authorising bank. The debtor is notified of every reservation and its end, but of no `queryOrVoid`: anybody
     /// can send one with any debtor, and could flood its feed.
