@@ -36,7 +36,8 @@ struct CodeField: Hashable {
         }
         var fields: [CodeField] = []
         while !rest.isEmpty {
-            let (id, length) = (try number(), try number())
+            let id = try number()
+            let length = try number()
             guard length > 0 else { throw .emptyField(id) }
             guard fields.value(id) == nil else { throw .repeatedField(id) }
             fields.append(CodeField(id, try take(length)))

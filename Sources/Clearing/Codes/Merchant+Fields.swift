@@ -20,7 +20,8 @@ extension Merchant {
         // ISO 4217 begins the currency of one country with its code. The euro and the X currencies have none.
         let country = country.isEmpty ? String(currency.letters.prefix(2)) : country
         guard Self.countries.contains(country) else { throw .noCountry(id) }
-        let (nameLength, cityLength) = (Limits.merchantLatinName, Limits.merchantLatinCity)
+        let nameLength = Limits.merchantLatinName
+        let cityLength = Limits.merchantLatinCity
         var fields = [
             CodeField(58, country),
             CodeField(59, latinName.isEmpty ? name.latin(atMost: nameLength) ?? "Merchant" : latinName),

@@ -22,9 +22,14 @@ package struct Rate: Hashable, Sendable {
         fee: UInt64 = 0, freeUpTo: UInt64 = 0, largest: UInt64 = Limits.maximumAmount
     ) {
         precondition(Self.terms ~= numerator && Self.terms ~= denominator && Self.fees ~= fee, "no rate")
-        (self.validFrom, self.from, self.to) = (validFrom, from, to)
-        (self.numerator, self.denominator) = (numerator, denominator)
-        (self.fee, self.freeUpTo, self.largest) = (fee, freeUpTo, min(largest, Limits.maximumAmount))
+        self.validFrom = validFrom
+        self.from = from
+        self.to = to
+        self.numerator = numerator
+        self.denominator = denominator
+        self.fee = fee
+        self.freeUpTo = freeUpTo
+        self.largest = min(largest, Limits.maximumAmount)
     }
 
     /// - Parameter amount: what the payee gets, in minor units.

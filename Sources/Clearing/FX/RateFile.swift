@@ -15,7 +15,8 @@ package final class RateFile: Sendable {
     /// - Parameter refused: gets the reason, once, if the file is broken or has rewritten its history. The old rates
     ///   stay in force.
     package init(path: String, refused: @escaping @Sendable (String) -> Void = { _ in }) {
-        (self.path, self.refused) = (path, refused)
+        self.path = path
+        self.refused = refused
     }
 
     /// - Parameter time: the latest moment that the caller will ask about.

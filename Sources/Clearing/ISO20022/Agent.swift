@@ -20,9 +20,11 @@ package struct Agent: Hashable, Sendable {
     package init(identifier: String) {
         let parts = identifier.uppercased().split(separator: ":", maxSplits: 1).map(String.init)
         if let number = UInt32(identifier), number > 0, String(number) == identifier {
-            (system, memberID) = (Self.ownSystem, identifier)
+            system = Self.ownSystem
+            memberID = identifier
         } else if parts.count == 2 {
-            (system, memberID) = (parts[0], parts[1])
+            system = parts[0]
+            memberID = parts[1]
         } else {
             bic = parts.first
         }
@@ -32,8 +34,14 @@ package struct Agent: Hashable, Sendable {
     package init(_ participant: ParticipantID, _ profile: ParticipantProfile?) {
         name = profile?.name
         if let profile, !profile.bic.isEmpty { bic = profile.bic }
-        if let profile, !profile.memberID.isEmpty { (system, memberID) = (profile.clearingSystem, profile.memberID) }
-        if bic == nil, memberID == nil { (system, memberID) = (Self.ownSystem, "\(participant)") }
+        if let profile, !profile.memberID.isEmpty {
+            system = profile.clearingSystem
+            memberID = profile.memberID
+        }
+        if bic == nil, memberID == nil {
+            system = Self.ownSystem
+            memberID = "\(participant)"
+        }
     }
 
     init(_ field: Field) throws {

@@ -66,7 +66,8 @@ struct Field {
 
     /// The date as it is written. A time zone after it changes nothing.
     func date() throws -> BusinessDay {
-        let (date, zone) = (token.prefix(10), token.dropFirst(10))
+        let date = token.prefix(10)
+        let zone = token.dropFirst(10)
         guard let day = BusinessDay(compactText: date.filter { $0 != "-" }), day.start(offsetMinutes: 0).date == date,
             zone.isEmpty || zone == "Z" || zone.wholeMatch(of: /[+-][0-9]{2}:[0-9]{2}/) != nil
         else { throw error(.invalidDate, "give a date as YYYY-MM-DD") }
@@ -76,7 +77,8 @@ struct Field {
     /// The digits of a decimal number before and after its point. XML Schema allows `+5`, `.5` and `5.`.
     private func digits() throws -> (whole: Substring, fraction: Substring) {
         let parts = token.trimmingPrefix("+").split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
-        let (whole, fraction) = (parts[0], parts.count == 2 ? parts[1] : "")
+        let whole = parts[0]
+        let fraction = parts.count == 2 ? parts[1] : ""
         guard !(whole + fraction).isEmpty, (whole + fraction).utf8.allSatisfy({ (48...57).contains($0) }) else {
             throw error(.invalidAmount, "give a decimal number without a sign, as in 52.00")
         }
@@ -114,7 +116,10 @@ package struct Amount: Hashable, Sendable {
     package let units: UInt64
     package let currency: CurrencyCode
 
-    package init(_ units: UInt64, _ currency: CurrencyCode) { (self.units, self.currency) = (units, currency) }
+    package init(_ units: UInt64, _ currency: CurrencyCode) {
+        self.units = units
+        self.currency = currency
+    }
 }
 
 extension Unicode.Scalar {

@@ -33,7 +33,8 @@ package struct InboundMessage: Sendable {
 
     /// Finds the message and its header, in any envelope. Some networks leave out `Document`.
     package init(_ bytes: [UInt8]) throws {
-        var (bodies, headers) = ([XMLElement](), [XMLElement]())
+        var bodies = [XMLElement]()
+        var headers = [XMLElement]()
         func search(_ element: XMLElement, in outer: String) {
             let namespace = element.namespace ?? outer
             if element.name == "AppHdr" {
@@ -58,7 +59,8 @@ package struct InboundMessage: Sendable {
         guard bodies.count == 1, headers.count <= 1 else {
             throw MessageError(.invalidFormat, "send one message and at most one header in a request")
         }
-        (self.body, header) = (body, headers.first)
+        self.body = body
+        header = headers.first
         definition = String(namespace.dropFirst(MessageType.namespacePrefix.count))
     }
 

@@ -33,7 +33,9 @@ package struct MessageError: Error, Hashable, Sendable, CustomStringConvertible 
     }
 
     package init(code: String, _ detail: String, at location: String? = nil) {
-        (self.code, self.detail, self.location) = (code, detail, location)
+        self.code = code
+        self.detail = detail
+        self.location = location
     }
 
     package var description: String { "\(code): \(location.map { "\($0): " } ?? "")\(detail)" }

@@ -85,7 +85,9 @@ package struct OutboundMessage: Sendable {
     private let content: XMLElement
 
     init(_ type: MessageType, id: String, time: WallTime, _ children: [XMLElement?]) {
-        (self.type, self.id, self.time) = (type, id, time)
+        self.type = type
+        self.id = id
+        self.time = time
         content = XMLElement("Document/\(type.body)", children).in(type.namespace)
     }
 

@@ -60,8 +60,10 @@ package struct ReportedPayment: Sendable {
 
     /// The pacs.008 or pacs.004 for the creditor. A response that repeats its MsgId names the payment exactly.
     package func transfer(_ agents: AgentDirectory) -> OutboundMessage {
-        let (payer, payee) = (agents[record.id.debtor], agents[record.creditor])
-        var (base, ledger) = (details.fields ?? [], [XMLElement?]())
+        let payer = agents[record.id.debtor]
+        let payee = agents[record.creditor]
+        var base = details.fields ?? []
+        var ledger = [XMLElement?]()
         if let refund = record.refund {
             // The sender must not say whose money comes back.
             base.removeAll { $0.name.hasPrefix("Orgnl") || $0.name == "RtrChain" }

@@ -24,7 +24,8 @@ extension SettlementFile {
         for (number, positions) in moving.sorted(by: { $0.key < $1.key }) {
             guard let currency = CurrencyCode(number: number) else { throw .noLetters(currency: number) }
             let transfers = positions.map { position in
-                let (own, other) = (agents[position.participant], agents[agent])
+                let own = agents[position.participant]
+                let other = agents[agent]
                 let (debtor, creditor) = position.net > 0 ? (other, own) : (own, other)
                 let digits = id("\(position.participant)")
                 let references = Identification(

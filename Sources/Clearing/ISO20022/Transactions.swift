@@ -9,7 +9,9 @@ package struct Identification: Hashable, Sendable {
     package var uetr: String?
 
     package init(endToEnd: String? = nil, transaction: String? = nil, uetr: String? = nil) {
-        (self.endToEnd, self.transaction, self.uetr) = (endToEnd, transaction, uetr)
+        self.endToEnd = endToEnd
+        self.transaction = transaction
+        self.uetr = uetr
     }
 
     /// - Parameter prefix: `Orgnl` in a message about another one.
@@ -74,14 +76,16 @@ package struct CreditTransfer: Sendable {
         let agents = try (field.required("DbtrAgt"), field.required("CdtrAgt"))
         sender = try Agent(field.optional("InstgAgt") ?? agents.0)
         receiver = try Agent(field.optional("InstdAgt") ?? agents.1)
-        (debtor, creditor) = try (Customer(field, role: "Dbtr"), Customer(field, role: "Cdtr"))
+        debtor = try Customer(field, role: "Dbtr")
+        creditor = try Customer(field, role: "Cdtr")
         text = try field.optional("RmtInf")?.all("Ustrd").map { try $0.text(limit: 140) }.joined(separator: " ") ?? ""
         // A creditor could not post a credit whose reference its statement cannot hold.
         for block in try field.optional("RmtInf")?.all("Strd") ?? [] {
             _ = try block.optional("CdtrRefInf", "Ref")?.text()
             for document in try block.all("RfrdDocInf") { _ = try document.optional("Nb")?.text() }
         }
-        (path, element) = (field.path, field.element)
+        path = field.path
+        element = field.element
     }
 
     /// The error for its first IBAN with wrong check digits, if there is one.
@@ -129,8 +133,11 @@ package struct OriginalReference: Sendable {
         guard identification.key != nil || payment != nil else {
             throw field.error(.missingElement, "give OrgnlUETR or OrgnlTxId")
         }
-        (day, amount) = try (stated("IntrBkSttlmDt")?.date(), stated("IntrBkSttlmAmt")?.amount())
-        (sender, receiver, path) = try (agent("InstgAgt"), agent("InstdAgt"), field.path)
+        day = try stated("IntrBkSttlmDt")?.date()
+        amount = try stated("IntrBkSttlmAmt")?.amount()
+        sender = try agent("InstgAgt")
+        receiver = try agent("InstdAgt")
+        path = field.path
     }
 }
 

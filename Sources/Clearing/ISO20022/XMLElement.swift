@@ -31,7 +31,10 @@ package struct XMLElement: Hashable, Sendable {
         self.init(path) { $0.children = children.compactMap { $0 } }
     }
 
-    init(name: String, namespace: String?) { (self.name, self.namespace) = (name, namespace) }
+    init(name: String, namespace: String?) {
+        self.name = name
+        self.namespace = namespace
+    }
 
     private init(_ path: String, innermost fill: (inout XMLElement) -> Void) {
         guard let slash = path.utf8.firstIndex(of: UInt8(ascii: "/")) else {
@@ -55,7 +58,8 @@ package struct XMLElement: Hashable, Sendable {
     /// The document in UTF-8, with this element outermost. The same element always gives the same bytes.
     package var document: String {
         withDocument { document in
-            var (bytes, count) = (UnsafeMutablePointer<xmlChar>?.none, Int32(0))
+            var bytes = UnsafeMutablePointer<xmlChar>?.none
+            var count = Int32(0)
             xmlDocDumpFormatMemoryEnc(document, &bytes, &count, "UTF-8", 1)
             defer { suanpan_xml_free(bytes) }
             return bytes.map { String(cString: $0) } ?? ""
@@ -83,7 +87,8 @@ package struct XMLElement: Hashable, Sendable {
 
     func withDocument<Result>(_ body: (xmlDocPtr?) -> Result) -> Result {
         Self.prepareLibrary()
-        let (document, root) = (xmlNewDoc("1.0"), xmlNewNode(nil, name))
+        let document = xmlNewDoc("1.0")
+        let root = xmlNewNode(nil, name)
         defer { xmlFreeDoc(document) }
         xmlDocSetRootElement(document, root)
         fill(root, of: document)

@@ -77,7 +77,8 @@ private final class XMLReader {
         }
         handler.endElementNs = { reader, _, _, _ in XMLReader.of(reader).end() }
         handler.characters = { reader, text, count in XMLReader.of(reader).append(text, count: Int(count)) }
-        (handler.cdataBlock, handler.ignorableWhitespace) = (handler.characters, handler.characters)
+        handler.cdataBlock = handler.characters
+        handler.ignorableWhitespace = handler.characters
         return handler
     }
 
@@ -101,7 +102,8 @@ private final class XMLReader {
             if space?.utf8.count ?? 0 > 256 { return fail("a namespace is too long") }
             // Hints for validators are no content.
             if space == "http://www.w3.org/2001/XMLSchema-instance" { continue }
-            let (start, end) = (attributes[index + 3]!, attributes[index + 4]!)
+            let start = attributes[index + 3]!
+            let end = attributes[index + 4]!
             var value = String(decoding: UnsafeBufferPointer(start: start, count: end - start), as: UTF8.self)
             // Unless it substitutes entities, libxml2 leaves this one reference.
             if value.utf8.contains(UInt8(ascii: "&")) { value.replace("&#38;", with: "&") }

@@ -35,7 +35,8 @@ extension CentralBank {
         var positions = Dictionary(uniqueKeysWithValues: sums.positions.map { ($0.participant, $0) })
         for account in accounts {
             let id = account.participant
-            let (net, due) = (positions[id]?.net ?? 0, positions[id]?.due ?? 0)
+            let net = positions[id]?.net ?? 0
+            let due = positions[id]?.due ?? 0
             positions[id] = NetPosition(
                 participant: id, currency: account.currency, net: net - account.net, due: due - account.due)
         }

@@ -46,9 +46,12 @@ struct IDReader {
             let sequence = rest.wholeNumber, sequence < 1 << 47, rest.count == 1 || rest[0] != UInt8(ascii: "0")
         else { return nil }
         if date != self.date {
-            let (year, month, day) = (Int(date / 10_000), Int(date / 100 % 100), Int(date % 100))
+            let year = Int(date / 10_000)
+            let month = Int(date / 100 % 100)
+            let day = Int(date % 100)
             guard let known = BusinessDay(year: year, month: month, day: day) else { return nil }
-            (self.date, self.day) = (date, known)
+            self.date = date
+            self.day = known
         }
         return TransactionID(
             debtor: ParticipantID(debtor), instructing: ParticipantID(instructing), day: day, sequence: sequence)

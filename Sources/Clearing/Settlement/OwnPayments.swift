@@ -132,13 +132,21 @@ private struct OwnLineReader {
         guard let id = columns["id"], amounts.count == 1 else {
             throw FileError(line: line, reason: "the header needs the column 'id', and either \(choices)")
         }
-        (self.header, self.participant, self.currency, self.window) = (header, participant, currency, window)
-        (idColumn, amountColumn, isDecimal) = (id, amounts[0], columns["amountDecimal"] != nil)
-        (typeColumn, currencyColumn, windowColumn) = (columns["type"], columns["currency"], columns["window"])
-        (statusColumn, outcomeColumn, participantColumn) = (
-            columns["status"], columns["outcome"], columns["participant"]
-        )
-        (debtorColumn, creditorColumn) = (columns["debtor"], columns["creditor"])
+        self.header = header
+        self.participant = participant
+        self.currency = currency
+        self.window = window
+        idColumn = id
+        amountColumn = amounts[0]
+        isDecimal = columns["amountDecimal"] != nil
+        typeColumn = columns["type"]
+        currencyColumn = columns["currency"]
+        windowColumn = columns["window"]
+        statusColumn = columns["status"]
+        outcomeColumn = columns["outcome"]
+        participantColumn = columns["participant"]
+        debtorColumn = columns["debtor"]
+        creditorColumn = columns["creditor"]
         counterpartyColumn = columns["counterparty"]
     }
 

@@ -60,7 +60,9 @@ package struct Reconciliation: Sequence, IteratorProtocol, Sendable {
             let reason = "no line is of window \(statement.window)"
             throw OwnPayments.Errors(FileError(line: Int(first.number), field: "window", reason: reason))
         }
-        (self.own, booked, self.isPartial) = (own, statement.payments, isPartial)
+        self.own = own
+        booked = statement.payments
+        self.isPartial = isPartial
     }
 
     /// How many findings there are of each kind, in the order of the kinds.

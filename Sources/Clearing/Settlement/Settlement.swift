@@ -43,7 +43,8 @@ package struct Settlement: Hashable, Sendable {
             }
             hashes.u64(report.hash)
         }
-        (self.window, self.isCumulative) = (window, isCumulative)
+        self.window = window
+        self.isCumulative = isCumulative
         epoch = reports.map(\.epoch).min() ?? .zero
         precedesLoss = !isCumulative && reports.contains { window <= $0.epochWindow }
         digest = hashes.bytes.withUnsafeBytes { hash.hash($0) }
@@ -75,7 +76,8 @@ package struct Settlement: Hashable, Sendable {
     /// What each direct participant owes or is owed, ascending. A sponsor settles for those that it sponsors.
     package var positions: [NetPosition] {
         Dictionary(grouping: rows, by: \.participant.direct).sorted { $0.key < $1.key }.map { direct, rows in
-            let (net, due) = (rows.map(\.net).reduce(0, +), rows.map(\.due).reduce(0, +))
+            let net = rows.map(\.net).reduce(0, +)
+            let due = rows.map(\.due).reduce(0, +)
             return NetPosition(participant: direct, currency: rows[0].currency, net: net, due: Int128(due))
         }
     }

@@ -119,8 +119,12 @@ package struct SettlementAgent: Sendable {
             let isSettled = reply.result != .otherEpoch && reply.windows.settled >= settlement.window
             return isSettled ? .settled(settlement, booking) : .advanced
         }
-        if reply.epoch != directory.epoch { (work, repair) = (nil, nil) }
-        (directory, isStale) = (reply, false)
+        if reply.epoch != directory.epoch {
+            work = nil
+            repair = nil
+        }
+        directory = reply
+        isStale = false
         if reply.result == .backlog, let window = work?.window { throw .backlog(window) }
         guard reply.settledEpoch == reply.epoch else {
             if work == nil, repair == nil { repair = TransferRepair(reply, shards: shards) }
@@ -186,7 +190,8 @@ package struct SettlementAgent: Sendable {
             return .waiting(window, obstacle)
         }
         if let agreed = bank.agreed, agreed.epoch == bank.epoch {
-            (repair, work) = (nil, Work(window: agreed.window, isDifference: true))
+            repair = nil
+            work = Work(window: agreed.window, isDifference: true)
         }
         return .advanced
     }

@@ -36,7 +36,9 @@ struct TransferRepair: Sendable {
     private var equal: Set<ParticipantID> = []
 
     init(_ directory: WindowReply, shards: Int) {
-        (epoch, settled, window) = (directory.epoch, directory.windows.settled, directory.windows.settled.next)
+        epoch = directory.epoch
+        settled = directory.windows.settled
+        window = directory.windows.settled.next
         self.shards = (1...UInt16(shards)).map { ShardID($0) }
     }
 
@@ -76,7 +78,8 @@ struct TransferRepair: Sendable {
             if result.decision?.outcome == .dayClosed { days[id.debtor] = max(days[id.debtor] ?? today, id.day.next) }
             obstacle = try take(result, of: transfer, &bank, on: days[id.debtor] ?? today) ?? obstacle
         }
-        let (busy, prefunded) = (Set(unfinished(bank).map(\.participant)), bank.prefunded)
+        let busy = Set(unfinished(bank).map(\.participant))
+        let prefunded = bank.prefunded
         for position in positions where !busy.contains(position.participant) {
             let owner = position.participant
             let missing = prefunded[owner, default: 0] - position.prefunded
@@ -86,7 +89,9 @@ struct TransferRepair: Sendable {
                 bank.correct(missing, of: owner, by: agent, on: days[owner] ?? today, at: time)
             }
         }
-        (replies, positions, unsent) = ([], [], unfinished(bank).reversed())
+        replies = []
+        positions = []
+        unsent = unfinished(bank).reversed()
         unread = Set(bank.transfers.map(\.participant)).subtracting(equal).sorted()
         if unread.isEmpty, shards.isEmpty {
             bank.agreed = .init(epoch: epoch, window: max(window, bank.lastWindow.next), settled: settled)
@@ -102,7 +107,8 @@ struct TransferRepair: Sendable {
     private mutating func take(
         _ result: RecordResult, of transfer: CentralBank.Transfer, _ bank: inout CentralBank, on day: BusinessDay
     ) throws(CentralBank.Refusal) -> SettlementAgent.Obstacle? {
-        let (id, outcome) = (transfer.record.id, result.decision?.outcome)
+        let id = transfer.record.id
+        let outcome = result.decision?.outcome
         guard result == .expired || result == .refused(.chooseAnotherSequence) || outcome ?? .dayNotOpen != .dayNotOpen
         else { return .transfer(id.debtor, result) }
         final.insert(id)

@@ -80,23 +80,31 @@ struct Admission {
         if count > 0 { self.responseDelay = responseDelay }
         if responseDelay > .zero { reserved += Double(count) }
         let delay = wait.nanoseconds
-        (sample.sum, sample.count, sample.least) = (sample.sum + delay, sample.count + 1, min(sample.least, delay))
+        sample.sum = sample.sum + delay
+        sample.count = sample.count + 1
+        sample.least = min(sample.least, delay)
     }
 
     /// The client is not told when a reserved payment ends. So each counts for about the response delay.
     mutating func advance(to now: MonotonicTime) {
-        let (delay, elapsed) = (responseDelay.milliseconds, (now - decayedAt).milliseconds)
-        if elapsed > 0 { (reserved, decayedAt) = (elapsed < delay ? reserved * (1 - elapsed / delay) : 0, now) }
+        let delay = responseDelay.milliseconds
+        let elapsed = (now - decayedAt).milliseconds
+        if elapsed > 0 {
+            reserved = elapsed < delay ? reserved * (1 - elapsed / delay) : 0
+            decayedAt = now
+        }
         guard now - sample.began >= Self.period, sample.count > 0 else { return }
         replyBase = min(replyBase, sample.least)
         // This client causes no queue with so little under way. So the disk or the network has become slower.
         if window <= Self.smallestWindow { replyBase += (sample.least - replyBase) / 4 }
-        var (base, measured) = (replyBase, sample.sum / sample.count)
+        var base = replyBase
+        var measured = sample.sum / sample.count
         if reserved >= 1, case let response = responseDelay.nanoseconds, response > 0 {
             // If the leader replies promptly, a lasting response delay comes from the banks, and not from a queue.
             let isPrompt = measured < base + Self.target.nanoseconds / 4
             if isPrompt || response < responseBase { responseBase = (7 * responseBase + response) / 8 }
-            (base, measured) = (base + responseBase, measured + response)
+            base = base + responseBase
+            measured = measured + response
         }
         let target = isOverloaded(now) ? Self.overloadTarget : Self.target
         let ratio = Double(base + target.nanoseconds) / Double(measured + 1)

@@ -44,7 +44,8 @@ package struct BillClaimer: Sendable {
     private var position = 0
 
     package init(_ claim: Claim, calendar: ClearingCalendar) {
-        (own, self.calendar) = (claim, calendar)
+        own = claim
+        self.calendar = calendar
         step = claim.hasNearDay ? .submit(.claim(claim, id: claim.bill.claimID(0))) : .refuse(.wrongDay)
     }
 

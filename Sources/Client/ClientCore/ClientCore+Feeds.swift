@@ -90,7 +90,8 @@ extension ClientCore {
         if connections[index].inflight == 0 { connections[index].lastProgress = now }
         streams[at].connection = index
         streams[at].attempt += 1
-        let (subscription, request) = (streams[at].subscription, request(of: at))
+        let subscription = streams[at].subscription
+        let request = request(of: at)
         subscription.encode(request: request, into: &outputs[index])
         markDirty(index)
     }
@@ -136,7 +137,8 @@ extension ClientCore {
         guard let frame = try? FeedFrame.decode(body), frame.shard == subscription.shard,
             subscription.next == Subscribe.now || frame.next >= subscription.next || frame.lostAfter != nil
         else { return fail(connection) }
-        (streams[at].subscription.next, streams[at].subscription.epoch) = (frame.next, frame.epoch)
+        streams[at].subscription.next = frame.next
+        streams[at].subscription.epoch = frame.epoch
         streams[at].failures = 0
         let part = NotificationBatch(
             shard: frame.shard, lines: frame.lines, next: frame.next, isExpired: frame.isExpired, epoch: frame.epoch,
@@ -159,7 +161,8 @@ extension ClientCore {
         let refuser = streams[at].connection.map { connections[$0].node }
         leaveReplica(at, now)
         guard let named = refusal.leader else { return }
-        let (route, leader) = (Int(streams[at].subscription.shard.rawValue), position(of: named))
+        let route = Int(streams[at].subscription.shard.rawValue)
+        let leader = position(of: named)
         let isUnexpected = !routes[route].replicas.contains(leader ?? Route.unknown)
         if isUnexpected { doubtMap(now) }
         // A cursor that is ahead of a replica can only be judged by the leader. During a move, the replicas that the

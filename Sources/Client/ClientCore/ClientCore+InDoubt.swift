@@ -27,7 +27,8 @@ extension ClientCore {
 
     /// Ends the records of a batch that have a result. The other records stay in the batch.
     mutating func endRecords(of slot: Int32, _ out: inout ClientOutput, result: (_ record: Int) -> RecordResult?) {
-        let (index, count) = (Int(slot), slab.batches[Int(slot)].records.count)
+        let index = Int(slot)
+        let count = slab.batches[Int(slot)].records.count
         var left = 0
         for record in 0..<count {
             if let result = result(record) {

@@ -44,11 +44,14 @@ extension ClientCore {
             let isRepeated = watch.askedAt.map { now - $0 < .seconds(2) } ?? false
             watch.tries = isRepeated ? watch.tries + 1 : 0
             // Without a reply, the next node is asked.
-            (watch.askedAt, watch.dueAt, watch.source) = (now, now + configuration.resendAfter, node + 1)
+            watch.askedAt = now
+            watch.dueAt = now + configuration.resendAfter
+            watch.source = node + 1
             return
         }
         want(bundles[bundleIndex(0, order[0])].lowerBound, now, &out)
-        (watch.dueAt, watch.source) = (now + configuration.backoffMaximum, order[0] + 1)
+        watch.dueAt = now + configuration.backoffMaximum
+        watch.source = order[0] + 1
     }
 
     mutating func receiveMap(
@@ -57,7 +60,8 @@ extension ClientCore {
         guard let reply = try? ClusterReply.decode(body), reply.topology.cluster == topology.cluster,
             reply.topology.shardCount == topology.shardCount
         else { return fail(connection) }
-        (watch.heardAt, watch.dueAt) = (now, now + configuration.mapInterval)
+        watch.heardAt = now
+        watch.dueAt = now + configuration.mapInterval
         if reply.map.number > mapNumber { adopt(reply.map) }
         // Until a move is finished, a node may lead that the map no longer wants. Probes do not go there.
         for group in reply.groups {
@@ -73,10 +77,12 @@ extension ClientCore {
     private mutating func adopt(_ map: ClusterMap) {
         topology.nodes = map.topology.nodes.map { topology.node($0.id) ?? $0 }
         topology.placements = map.topology.placements
-        (mapNumber, watch.tries) = (map.number, 0)
+        mapNumber = map.number
+        watch.tries = 0
         for (site, mapped) in zip(topology.nodes, map.topology.nodes) {
             let node = place(site.id)
-            (nodes[node].site, nodes[node].mapped) = (site, mapped)
+            nodes[node].site = site
+            nodes[node].mapped = mapped
         }
         for node in nodes.indices {
             nodes[node].isAbsent = topology.node(nodes[node].site.id) == nil

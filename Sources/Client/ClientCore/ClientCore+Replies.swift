@@ -189,7 +189,8 @@ extension ClientCore {
     private mutating func follow(
         _ refusal: Refusal, of slot: Int32, by node: Int, _ now: MonotonicTime, _ out: inout ClientOutput
     ) {
-        let (route, sentAt) = (Int(slab.entries[Int(slot)].route), slab.entries[Int(slot)].sentAt)
+        let route = Int(slab.entries[Int(slot)].route)
+        let sentAt = slab.entries[Int(slot)].sentAt
         routes[route].leader = Route.unknown
         // A node may refuse thousands of requests that were on their way together. They count as one failure.
         if sentAt >= routes[route].failedAt {

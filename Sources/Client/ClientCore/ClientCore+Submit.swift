@@ -121,7 +121,8 @@ extension ClientCore {
     /// Sends a new request at once if nothing waits before it; otherwise puts it into its lane.
     @inline(__always)
     mutating func dispatch(_ slot: Int32, _ now: MonotonicTime, _ out: inout ClientOutput) {
-        let (identity, route) = (slab.entries[Int(slot)].identity, slab.entries[Int(slot)].route)
+        let identity = slab.entries[Int(slot)].identity
+        let route = slab.entries[Int(slot)].route
         let lane = laneIndex(identity, route)
         if lanes[lane].isEmpty, now >= routes[Int(route)].holdUntil, routes[Int(route)].leader != Route.unknown,
             routes[Int(route)].inflight < configuration.maximumInflightOfShard,

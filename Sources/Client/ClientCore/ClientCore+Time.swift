@@ -20,7 +20,8 @@ extension ClientCore {
         for slot in fired { timerFired(slot, now, &out) }
         // After a stall of this program, replies may wait unread in its sockets. The next tick comes after them.
         let wasStalled = slab.used > 0 && now - tickedAt > configuration.backoffMaximum && !hasSkippedWatch
-        (tickedAt, hasSkippedWatch) = (now, wasStalled)
+        tickedAt = now
+        hasSkippedWatch = wasStalled
         if !wasStalled { watchConnections(now, &out) }
         probeSilentLeaders(now, &out)
         if now >= watch.dueAt { requestMap(now, &out) }

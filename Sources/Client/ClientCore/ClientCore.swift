@@ -88,7 +88,8 @@ package struct ClientCore {
         let count = topology.nodes.count
         for (number, site) in topology.nodes.enumerated() {
             let node = place(site.id, width: (width - number + count - 1) / count)
-            (nodes[node].site, nodes[node].isAbsent) = (site, false)
+            nodes[node].site = site
+            nodes[node].isAbsent = false
         }
     }
 

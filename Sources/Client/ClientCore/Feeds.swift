@@ -37,7 +37,8 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
 
     package mutating func set(_ shard: ShardID, to ordinal: Ordinal, in epoch: Epoch) {
         guard next.indices.contains(Int(shard.rawValue) - 1) else { return }
-        (next[Int(shard.rawValue) - 1], epochs[Int(shard.rawValue) - 1]) = (ordinal, epoch)
+        next[Int(shard.rawValue) - 1] = ordinal
+        epochs[Int(shard.rawValue) - 1] = epoch
     }
 
     /// The epoch in which a shard has given its number.
@@ -55,7 +56,9 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     public init?(_ text: String) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count == 2, let cluster = ClusterID(String(parts[0])) else { return nil }
-        (self.cluster, next, epochs) = (cluster, [], [])
+        self.cluster = cluster
+        next = []
+        epochs = []
         for number in parts[1].split(separator: ".", omittingEmptySubsequences: false) {
             let halves = number.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
             guard let epoch = halves.count == 1 ? 0 : UInt16(halves[0]),

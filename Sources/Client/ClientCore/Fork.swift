@@ -13,7 +13,10 @@ package struct Fork: Hashable, Sendable {
     package var next: Ordinal
 
     package init(of shard: ShardID, in epoch: Epoch, time: WallTime, next: Ordinal) {
-        (self.shard, self.epoch, self.time, self.next) = (shard, epoch, time, next)
+        self.shard = shard
+        self.epoch = epoch
+        self.time = time
+        self.next = next
     }
 }
 

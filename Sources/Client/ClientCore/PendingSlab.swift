@@ -166,7 +166,8 @@ struct Lane {
     }
 
     mutating func remove(_ slot: Int32, _ entries: inout [Pending]) {
-        let (previous, next) = (entries[Int(slot)].previous, entries[Int(slot)].next)
+        let previous = entries[Int(slot)].previous
+        let next = entries[Int(slot)].next
         if previous == Pending.none { head = next } else { entries[Int(previous)].next = next }
         if next == Pending.none { tail = previous } else { entries[Int(next)].previous = previous }
     }

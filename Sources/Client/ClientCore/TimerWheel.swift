@@ -29,7 +29,8 @@ struct TimerWheel {
     mutating func clear(_ slot: Int32, _ entries: inout [Pending]) {
         let bucket = entries[Int(slot)].bucket
         guard bucket != Pending.none else { return }
-        let (previous, next) = (entries[Int(slot)].timerPrevious, entries[Int(slot)].timerNext)
+        let previous = entries[Int(slot)].timerPrevious
+        let next = entries[Int(slot)].timerNext
         if previous == Pending.none { heads[Int(bucket)] = next } else { entries[Int(previous)].timerNext = next }
         if next != Pending.none { entries[Int(next)].timerPrevious = previous }
         entries[Int(slot)].bucket = Pending.none

@@ -124,7 +124,8 @@ package final class ClientDriver: NIOScheduledCallbackHandler {
 
     private func tick() {
         guard !isClosed else { return }
-        (tickedAt, nextTick) = (Clocks.monotonic(), nil)
+        tickedAt = Clocks.monotonic()
+        nextTick = nil
         if !isPaused { core.tick(now: tickedAt, &out) }
         iterate(isTick: true)
     }
@@ -193,7 +194,8 @@ package final class ClientDriver: NIOScheduledCallbackHandler {
             links[Int(connection.rawValue)] = nil
             link?.abort()
         case .connectionRefused(let connection, let refusal):
-            let (node, code) = (core.node(of: connection).id, refusal.code)
+            let node = core.node(of: connection).id
+            let code = refusal.code
             let message = "node \(node) refused the connection: \(code.name): \(refusal.message)"
             if code == .unauthorised { identities[core.identity(of: connection)].refused(message) }
             note(message)

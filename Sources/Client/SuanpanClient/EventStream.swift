@@ -91,7 +91,9 @@ public struct EventStream: AsyncSequence, Sendable {
     }
 
     private func subscribe() throws(ClientError) -> Producer {
-        let (topology, parent, token) = (client.topology, client.session, client.newToken())
+        let topology = client.topology
+        let parent = client.session
+        let token = client.newToken()
         guard cursor.shardCount == topology.shardCount else {
             throw .misconfigured("the cursor has \(cursor.shardCount) shards, and the cluster \(topology.shardCount)")
         }

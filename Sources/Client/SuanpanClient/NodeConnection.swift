@@ -76,9 +76,13 @@ private final class NodeConnection: SecureConnectionDelegate {
     }
 
     private func send(_ request: some Request, within time: TimeAmount, _ reply: CheckedContinuation<Reply, Never>) {
-        if !isReplyDue { (isReplyDue, silentSince) = (true, .now()) }
+        if !isReplyDue {
+            isReplyDue = true
+            silentSince = .now()
+        }
         lastRequest += 1
-        let (number, deadline) = (lastRequest, max(.now() + time, opened + Self.handshakeTime))
+        let number = lastRequest
+        let deadline = max(.now() + time, opened + Self.handshakeTime)
         let timer = Self.loop.assumeIsolated().scheduleTask(deadline: deadline) { [self] in
             finish(number, .failure(.timeout))
         }
@@ -160,7 +164,8 @@ private final class NodeConnection: SecureConnectionDelegate {
     }
 
     func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
-        (isReplyDue, silentSince) = (false, .now())
+        isReplyDue = false
+        silentSince = .now()
         let error = decoder.feed(bytes) { header, body in
             guard header.type == .refusal else { return finish(header.request, .success(Array(body))) }
             let refusal = NodeError.refused((try? Refusal.decode(body)) ?? Refusal(.malformed))

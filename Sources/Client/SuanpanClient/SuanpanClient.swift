@@ -91,7 +91,8 @@ public final class SuanpanClient: Sendable {
         to participant: ParticipantID, filter: FeedFilter = .results, from cursor: FeedCursor, identity: Int = 0,
         _ handler: @escaping @Sendable (FeedEvent) -> Void
     ) {
-        let (session, token) = (session, newToken())
+        let session = session
+        let token = newToken()
         session.eventLoop.execute {
             session.value.subscribe(
                 to: participant, filter: filter, from: cursor, identity: identity, token: token, handler)
@@ -104,7 +105,8 @@ public final class SuanpanClient: Sendable {
     private func wait<Value: Sendable>(
         _ start: @escaping @Sendable (Session, _ token: UInt64, @escaping Session.Handler<Value>) -> Void
     ) async throws(ClientError) -> Value {
-        let (session, token) = (session, newToken())
+        let session = session
+        let token = newToken()
         let cancelled = ClientError.outcomeUnknown(.cancelled)
         guard !Task.isCancelled else { throw cancelled }
         let promise = session.eventLoop.makePromise(of: Result<Value, ClientError>.self)

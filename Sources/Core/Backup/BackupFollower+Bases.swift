@@ -50,7 +50,8 @@ extension BackupFollower {
         {
             track.history = History(of: base.through.shard, after: base.first.previous)
             if base.first.previous == base.through.index { track.history.start = base.through }
-            (track.isCutOff, track.currentAt) = (false, nil)
+            track.isCutOff = false
+            track.currentAt = nil
         }
         let newest = track.history.bases(among: bases, isHopeful: true).first?.base.checkpoint
         if newest.map({ $0 >= base.checkpoint }) == true {
@@ -63,7 +64,8 @@ extension BackupFollower {
 
     /// Returns false if the bytes are wrong.
     private func take(_ bytes: Slab, for track: Track, _ map: ClusterMap) throws(BackupError) -> Bool {
-        let (name, cluster) = (track.download!.name, map.topology.cluster)
+        let name = track.download!.name
+        let cluster = map.topology.cluster
         if let run = track.download!.runs?.first?.name {
             guard track.download!.runs![0].take(bytes) else { return false }
             try files.append([bytes], to: Name.run(run))
@@ -73,11 +75,13 @@ extension BackupFollower {
         } else {
             withExtendedLifetime(bytes) { track.download!.checkpoint += bytes.bytes }
             guard bytes.count < BackupPart.chunkBytes else { return true }
-            let (file, base) = (Slab(track.download!.checkpoint), track.download!.base)
+            let file = Slab(track.download!.checkpoint)
+            let base = track.download!.base
             guard
                 let loaded = LoadedCheckpoint(file, cluster: cluster, shard: base.through.shard, index: base.checkpoint)
             else { return false }
-            let (runs, present) = (base.runs.filter { $0.ordinals.lowerBound < loaded.border.ordinal }, try names())
+            let runs = base.runs.filter { $0.ordinals.lowerBound < loaded.border.ordinal }
+            let present = try names()
             track.download!.base.runs = runs
             track.download!.runs = runs.filter { !present.contains(Name.run($0)) }.map {
                 RunFileCheck($0, cluster: cluster)
@@ -89,7 +93,8 @@ extension BackupFollower {
         try files.write([Slab(download.checkpoint)], as: Name.checkpoint(of: name))
         try files.write([Envelope.bytes(download.base, of: map)], as: name)
         bases.append((name, download.base))
-        (track.download, track.offeredAt) = (nil, download.base.through.ledgerTime)
+        track.download = nil
+        track.offeredAt = download.base.through.ledgerTime
         return true
     }
 

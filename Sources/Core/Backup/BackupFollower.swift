@@ -23,7 +23,8 @@ package final class BackupFollower {
     final class Track {
         /// The shard's entries in the backup, including the pieces that are not written yet.
         var history: History
-        var (entries, files) = (Lane.due, Lane.due)
+        var entries = Lane.due
+        var files = Lane.due
         /// Counts the replicas that were given up, for entries and for bases.
         var turns = (entries: 0, files: 0)
         /// The nodes that have not helped since the last progress, and those of them that no longer have the entries.
@@ -41,7 +42,10 @@ package final class BackupFollower {
         var suspicion: BackupError?
         var problem: BackupError?
 
-        init(_ history: History, now: MonotonicTime) { (self.history, savedAt) = (history, now) }
+        init(_ history: History, now: MonotonicTime) {
+            self.history = history
+            savedAt = now
+        }
     }
 
     /// With so many bytes or pieces a log file is written at once.
@@ -75,8 +79,15 @@ package final class BackupFollower {
     ) throws(BackupError) {
         let store = try Store(files, cluster: cluster)
         if store.map == nil, let problem = store.problems.first { throw problem }
-        (self.files, seeds, self.baseInterval, random) = (files, nodes, baseInterval, SeededRandom(seed: seed))
-        (map, bases, skipped, number, writer) = (store.map, store.bases, store.problems, store.lastNumber, seed)
+        self.files = files
+        seeds = nodes
+        self.baseInterval = baseInterval
+        random = SeededRandom(seed: seed)
+        map = store.map
+        bases = store.bases
+        skipped = store.problems
+        number = store.lastNumber
+        writer = seed
         tracks = (map == nil ? [.directory] : store.shards).map {
             Track(store.history(of: $0) ?? History(of: $0), now: now)
         }
@@ -116,7 +127,8 @@ package final class BackupFollower {
         var calls: [Call] = []
         for track in tracks where diskProblem == nil {
             func ask(_ part: BackupPart, turn: Int) -> Lane {
-                let (shard, nodes) = (track.history.shard, nodes(for: track))
+                let shard = track.history.shard
+                let nodes = nodes(for: track)
                 let node = nodes[turn % nodes.count]
                 let request = BackupRequest(to: node.id, shard: shard, mapNumber: map?.number ?? 0, part: part)
                 calls.append(Call(request: request, node: node, sentAt: now))
@@ -174,7 +186,8 @@ package final class BackupFollower {
     }
 
     private func take(_ reply: BackupReply, for track: Track, _ call: Call) {
-        let (end, applied) = (track.history.end, reply.applied)
+        let end = track.history.end
+        let applied = reply.applied
         if applied.index < end.index || !reply.previous.agrees(with: end) {
             if applied.term.epoch > end.term.epoch { return stepBack(track, to: applied.index) }
             let isWrong = applied.index >= end.index || applied.term > end.term || reply.isCurrent
@@ -196,9 +209,13 @@ package final class BackupFollower {
         } else if !reply.isCurrent {
             return miss(track, nil)
         }
-        (track.misses, track.stepBack, track.suspicion, track.problem) = ((0, 0), 1, nil, nil)
+        track.misses = (0, 0)
+        track.stepBack = 1
+        track.suspicion = nil
+        track.problem = nil
         guard last.index == applied.index, reply.isCurrent else { return }
-        (track.entries, track.currentAt) = (.resting, call.sentAt)
+        track.entries = .resting
+        track.currentAt = call.sentAt
     }
 
     /// The cluster has lost the end of the history, and has begun another epoch.
@@ -227,7 +244,9 @@ package final class BackupFollower {
         } else {
             track.problem = track.suspicion ?? .unreachable(shard)
         }
-        (track.entries, track.misses, track.suspicion) = (.resting, (0, 0), nil)
+        track.entries = .resting
+        track.misses = (0, 0)
+        track.suspicion = nil
     }
 
     // MARK: Writing

@@ -35,7 +35,8 @@ package struct BackupRestore {
 
     /// - Parameter epoch: the epoch of the disaster recovery's plan.
     package init(_ source: DisasterRecovery.Source, epoch: Epoch, from backup: VerifiedBackup) {
-        (store, cluster) = (backup.store, backup.content.map.topology.cluster)
+        store = backup.store
+        cluster = backup.content.map.topology.cluster
         history = store.history(of: source.shard)!
         base = history.bases(among: store.bases)[0]
         // The replica that has offered the base may have lacked entries of the kept days.
@@ -57,7 +58,8 @@ package struct BackupRestore {
             guard idleReplies < Self.patience else { throw stalled }
             return .send(first)
         }
-        (idleReplies, applied) = (0, reply.applied.index)
+        idleReplies = 0
+        applied = reply.applied.index
         var request = first
         request.part = reply.wanted
         switch reply.wanted {
@@ -83,7 +85,9 @@ package struct BackupRestore {
 
     private mutating func chunk(at offset: Int) throws(BackupError) -> Slab {
         if checkpoint == nil { checkpoint = try store.checkpoint(of: base, cluster: cluster) }
-        let (info, state, index) = (checkpoint!.info, checkpoint!.state, checkpoint!.index)
+        let info = checkpoint!.info
+        let state = checkpoint!.state
+        let index = checkpoint!.index
         let rest = offset < state.count ? state.bytes[offset...] : index.bytes.dropFirst(offset - state.count)
         let bytes = UnsafeRawBufferPointer(rebasing: rest.prefix(BackupPart.chunkBytes))
         var writer = WireWriter()
@@ -105,9 +109,13 @@ package struct BackupRestore {
         let pieces = history.pieces[history.position(of: index.next)...]
         let piece = pieces[pieces.startIndex]
         let bytes = try store.bytes(of: piece)
-        var (mark, skipped) = (piece.before, 0)
+        var mark = piece.before
+        var skipped = 0
         _ = try? Piece.scan(bytes, after: piece.before, term: piece.end.term) { entry, _, payload in
-            if entry.index <= index { (mark, skipped) = (entry, skipped + 8 + payload.count) }
+            if entry.index <= index {
+                mark = entry
+                skipped = skipped + 8 + payload.count
+            }
         }
         guard own?.agrees(with: mark) ?? true else { throw conflict }
         var builder = SlabBuilder(capacity: max(bytes.count, BackupPart.chunkBytes))

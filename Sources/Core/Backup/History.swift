@@ -52,12 +52,15 @@ package struct Piece: WireStruct {
         _ body: (LogEnd, EntryKind, UnsafeRawBufferPointer) -> Void = { _, _, _ in }
     ) throws(WireError) -> LogEnd {
         defer { withExtendedLifetime(bytes) {} }
-        var (reader, mark, kind) = (WireReader(bytes.bytes), before, EntryKind.noop)
+        var reader = WireReader(bytes.bytes)
+        var mark = before
+        var kind = EntryKind.noop
         while reader.left > 0 {
             try reader.field(&kind, "entry kind")
             try reader.zeros(3, "entry kind")
             let payload = try reader.raw(try reader.count("entry bytes", atMost: Limits.maximumEntryBytes))
-            (mark.index, mark.term) = (mark.index.next, term)
+            mark.index = mark.index.next
+            mark.term = term
             if kind == .data {
                 guard let header = EntryHeader.peek(payload) else { throw .invalid(field: "entry", value: 0) }
                 mark.ledgerTime = header.ledgerTime

@@ -18,7 +18,10 @@ package struct BackupBase: WireStruct, Hashable {
     package var runs: [RunName]
 
     package init(through: LogEnd, checkpoint: LogIndex = .zero, first: LogIndex = LogIndex(1), runs: [RunName] = []) {
-        (self.through, self.checkpoint, self.first, self.runs) = (through, checkpoint, first, runs)
+        self.through = through
+        self.checkpoint = checkpoint
+        self.first = first
+        self.runs = runs
     }
 
     package static let blank = BackupBase(through: .blank)
@@ -120,7 +123,10 @@ package struct BackupRequest: Request, Hashable {
     package var part: BackupPart
 
     package init(to node: NodeID, shard: ShardID, mapNumber: UInt64, part: BackupPart) {
-        (self.node, self.shard, self.mapNumber, self.part) = (node, shard, mapNumber, part)
+        self.node = node
+        self.shard = shard
+        self.mapNumber = mapNumber
+        self.part = part
     }
 
     package var senders: Senders { .backups }
@@ -152,7 +158,10 @@ package struct BackupReply: ClientMessage {
     /// does not have it.
     package var bytes = Slab.empty
 
-    package init(founding: UInt64, mapNumber: UInt64) { (self.founding, self.mapNumber) = (founding, mapNumber) }
+    package init(founding: UInt64, mapNumber: UInt64) {
+        self.founding = founding
+        self.mapNumber = mapNumber
+    }
 
     package static let blank = BackupReply(founding: 0, mapNumber: 0)
 
@@ -186,7 +195,10 @@ package struct RestoreRequest: Request {
     package var bytes = Slab.empty
 
     package init(to node: NodeID, epoch: Epoch, end: LogEnd, base: BackupBase) {
-        (self.node, self.epoch, self.end, self.base) = (node, epoch, end, base)
+        self.node = node
+        self.epoch = epoch
+        self.end = end
+        self.base = base
     }
 
     package var senders: Senders { .operators }
@@ -216,7 +228,9 @@ package struct RestoreReply: ClientMessage, Hashable {
     package var wanted: BackupPart
 
     package init(applied: LogEnd, isDone: Bool = false, wanted: BackupPart = .base) {
-        (self.applied, self.isDone, self.wanted) = (applied, isDone, wanted)
+        self.applied = applied
+        self.isDone = isDone
+        self.wanted = wanted
     }
 
     package static let blank = RestoreReply(applied: .blank)

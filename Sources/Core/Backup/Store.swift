@@ -58,7 +58,8 @@ struct Store {
             lastNumber = max(lastNumber, number)
             var offset = file.end
             for var piece in file.head.all {
-                (piece.file, piece.offset) = (name, offset)
+                piece.file = name
+                piece.offset = offset
                 offset += Int(piece.length)
                 if tips[piece.end.shard]?.end.isBehind(piece.end) ?? true { tips[piece.end.shard] = piece }
                 if pieces[piece.before] == nil, claims[piece.before] == nil { claims[piece.before] = name }
@@ -72,7 +73,8 @@ struct Store {
                 history.start = piece.before
             }
             history.pieces.reverse()
-            (histories[shard], firstFiles[shard]) = (history, claims[history.start])
+            histories[shard] = history
+            firstFiles[shard] = claims[history.start]
         }
     }
 
@@ -86,7 +88,8 @@ struct Store {
     }
 
     func checkpoint(of stored: StoredBase, cluster: ClusterID) throws(BackupError) -> LoadedCheckpoint {
-        let (name, base) = (Name.checkpoint(of: stored.name), stored.base)
+        let name = Name.checkpoint(of: stored.name)
+        let base = stored.base
         let file = try files.read(name, offset: 0, count: .max)
         guard let loaded = LoadedCheckpoint(file, cluster: cluster, shard: base.through.shard, index: base.checkpoint)
         else { throw .damaged(name) }
@@ -165,7 +168,8 @@ package struct VerifiedBackup {
     private mutating func check(_ piece: Piece, of shard: inout Shard, next: inout Ordinal?) throws(BackupError) {
         var ordinal = next.take()
         let bytes = try store.bytes(of: piece)
-        var (isSound, time) = (piece.before.term <= piece.end.term, piece.before.ledgerTime)
+        var isSound = piece.before.term <= piece.end.term
+        var time = piece.before.ledgerTime
         let end = try? Piece.scan(bytes, after: piece.before, term: piece.end.term) { mark, kind, payload in
             if kind == .configuration {
                 if let membership = try? Membership.decode(payload) { note(membership) } else { isSound = false }
@@ -175,7 +179,8 @@ package struct VerifiedBackup {
             guard let header = view?.header, header.ledgerTime > time,
                 header.firstOrdinal == ordinal ?? header.firstOrdinal
             else { return isSound = false }
-            (time, ordinal) = (header.ledgerTime, header.firstOrdinal + header.recordCount)
+            time = header.ledgerTime
+            ordinal = header.firstOrdinal + header.recordCount
             shard.records += header.recordCount
         }
         guard isSound, end == piece.end else { throw .damaged(piece.file) }
@@ -194,11 +199,13 @@ package struct VerifiedBackup {
         for kind in RunKind.allCases {
             var (ordinal, digest) = checkpoint.border
             for (position, name) in stored.base.runs.filter({ $0.kind == kind }).reversed().enumerated() {
-                let (end, start) = (name.ordinals.upperBound, try startDigest(of: name))
+                let end = name.ordinals.upperBound
+                let start = try startDigest(of: name)
                 guard end == ordinal ? name.digest == digest : end > ordinal && position == 0 else {
                     throw .damaged(stored.name)
                 }
-                (ordinal, digest) = (name.ordinals.lowerBound, start)
+                ordinal = name.ordinals.lowerBound
+                digest = start
             }
         }
     }

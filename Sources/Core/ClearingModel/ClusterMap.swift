@@ -12,7 +12,10 @@ public struct ClusterMap: Hashable, Sendable {
         /// The epoch that the disk had at the disaster recovery. An older image of it is no survivor.
         public var since: Epoch
 
-        public init(_ replica: ReplicaID, since: Epoch) { (self.replica, self.since) = (replica, since) }
+        public init(_ replica: ReplicaID, since: Epoch) {
+            self.replica = replica
+            self.since = since
+        }
     }
 
     /// A shard had lost its quorum, and was continued from one replica.
@@ -28,7 +31,9 @@ public struct ClusterMap: Hashable, Sendable {
         public var certainAt = WallTime.zero
 
         public init(_ shard: ShardID, in epoch: Epoch, kept: LogIndex) {
-            (self.shard, self.epoch, self.kept) = (shard, epoch, kept)
+            self.shard = shard
+            self.epoch = epoch
+            self.kept = kept
         }
     }
 
@@ -43,7 +48,9 @@ public struct ClusterMap: Hashable, Sendable {
         public var certainAt = WallTime.zero
 
         public init(_ shard: ShardID, of replica: ReplicaID, at index: LogIndex) {
-            (self.shard, self.replica, self.index) = (shard, replica, index)
+            self.shard = shard
+            self.replica = replica
+            self.index = index
         }
     }
 

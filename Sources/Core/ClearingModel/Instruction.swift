@@ -142,7 +142,8 @@ public struct Instruction: Hashable, Sendable {
     ///   - timeout: see ``timeout``. It is rounded up. By default, the authoriser's own response timeout applies.
     public mutating func requestAuthorisation(by side: AuthorisingSide = .debtor, timeout: Duration = .zero) {
         let tenths = UInt16(clamping: (timeout.attoseconds - 1) / Duration.tenths(1).attoseconds + 1)
-        (authorisedBy, timeoutOrReason) = (side, side == .nobody ? 0 : max(tenths, 1))
+        authorisedBy = side
+        timeoutOrReason = side == .nobody ? 0 : max(tenths, 1)
     }
 
     /// The approval of this reserved payment: the same bytes with another act. For a signing, use

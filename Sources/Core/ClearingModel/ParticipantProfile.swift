@@ -50,7 +50,8 @@ public struct ParticipantProfile: Hashable, Sendable {
     }
 
     private static func isCode(_ text: String, _ length: ClosedRange<Int>) -> Bool {
-        let (letters, digits) = (UInt8(ascii: "A")...UInt8(ascii: "Z"), UInt8(ascii: "0")...UInt8(ascii: "9"))
+        let letters = UInt8(ascii: "A")...UInt8(ascii: "Z")
+        let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
         return length.contains(text.utf8.count) && text.utf8.allSatisfy { letters.contains($0) || digits.contains($0) }
     }
 }

@@ -174,11 +174,13 @@ extension Engine {
                     return replicas.refuse(reply, shard: .directory, .overloaded)
                 }
             }
-            let (request, outputBefore) = (try R.decode(body), connection.output.byteCount)
+            let request = try R.decode(body)
+            let outputBefore = connection.output.byteCount
             if authorise(request, of: connection.authority, reply) { try respond(request) }
             if R.hasLargeReply { connection.largeReplies.bytes += connection.output.byteCount - outputBefore }
         }
-        let (bytes, slots) = (header.length, context.configuration.topology.slots)
+        let bytes = header.length
+        let slots = context.configuration.topology.slots
         func read(_ want: Queries.Want, of shard: ShardID) {
             payments.queries.read(want, of: shard, bytes: bytes, reply, connection)
         }

@@ -60,7 +60,8 @@ final class Notices: NodePart {
     private func address(_ notice: NodeNotice, to peer: Peer) {
         var notice = notice
         notice.echo = peer.roundTrip.echo(now: now)
-        (notice.mark, notice.receiverMark) = (replicas.diskMark(for: peer), peer.mark)
+        notice.mark = replicas.diskMark(for: peer)
+        notice.receiverMark = peer.mark
         notice.redirected = peer.redirects.lasting
         links.sendFrame(.notice, to: peer.node) { notice.encode(into: &$0) }
     }

@@ -33,7 +33,9 @@ extension RunName: WireValue {
     package init(decoding reader: inout WireReader) throws(WireError) {
         var kind = RunKind.ids
         try reader.field(&kind, "run kind")
-        let (shard, from, to): (ShardID, Ordinal, Ordinal) = (try reader.id(), try reader.id(), try reader.id())
+        let shard: ShardID = try reader.id()
+        let from: Ordinal = try reader.id()
+        let to: Ordinal = try reader.id()
         guard from < to, to.rawValue <= Ordinal.count else { throw .invalid(field: "run range", value: to.rawValue) }
         self.init(kind, shard, from..<to, digest: try reader.u64())
     }

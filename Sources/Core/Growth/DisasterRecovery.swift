@@ -14,7 +14,10 @@ package struct DisasterRecovery: Sendable {
         package var map: ClusterMap
         package var ends: [LogEnd]
 
-        package init(map: ClusterMap, ends: [LogEnd]) { (self.map, self.ends) = (map, ends) }
+        package init(map: ClusterMap, ends: [LogEnd]) {
+            self.map = map
+            self.ends = ends
+        }
     }
 
     /// The replica or backup from which a shard continues after it has lost its quorum.
@@ -107,8 +110,15 @@ package struct DisasterRecovery: Sendable {
         nodes: [TopologyNode], lost: [NodeID], backup: Backup? = nil, isForced: Bool = false, recorded: Epoch,
         number: UInt64, now: MonotonicTime
     ) {
-        (self.nodes, self.lost, self.backup, self.isForced) = (nodes, lost, backup, isForced)
-        (self.recorded, self.number, self.now, began, step) = (recorded, number, now, now, .pause)
+        self.nodes = nodes
+        self.lost = lost
+        self.backup = backup
+        self.isForced = isForced
+        self.recorded = recorded
+        self.number = number
+        self.now = now
+        began = now
+        step = .pause
         advance()
     }
 
@@ -146,7 +156,9 @@ package struct DisasterRecovery: Sendable {
     // MARK: Rounds
 
     private mutating func beginRound(_ phase: Phase) {
-        (self.phase, asked, replies) = (phase, [], [])
+        self.phase = phase
+        asked = []
+        replies = []
         advance()
     }
 
@@ -228,17 +240,20 @@ package struct DisasterRecovery: Sendable {
     private func makePlan(for lost: [ShardID], in epoch: Epoch, after old: ClusterMap) throws(Refusal) -> Plan {
         let sources = try lost.map { shard throws(Refusal) in try choose(shard, old) }
         var map = old
-        (map.number, map.recovery) = (Term.start(of: epoch).next.rawValue, number)
+        map.number = Term.start(of: epoch).next.rawValue
+        map.recovery = number
         map.losses += sources.map { source in
             var loss = ClusterMap.Loss(source.shard, in: epoch, kept: source.end.index)
             let usable = survivors.compactMap { $0[source.shard] }.filter(\.isUsable)
             // A backup has only committed entries.
             if !source.needsBackup, let best = usable.max(by: { $0.applied < $1.applied }) {
-                (loss.certain, loss.certainAt) = (best.applied, best.end.ledgerTime)
+                loss.certain = best.applied
+                loss.certainAt = best.end.ledgerTime
             }
             // Subscribers may have followed the other side of a fork.
             for fork in forks(of: source.shard, old) where !fork.shard.isDirectory && fork.certain <= loss.certain {
-                (loss.certain, loss.certainAt) = (fork.certain, fork.certainAt)
+                loss.certain = fork.certain
+                loss.certainAt = fork.certainAt
             }
             return loss
         }
@@ -276,7 +291,8 @@ package struct DisasterRecovery: Sendable {
         let usable = survivors.filter { !forked.contains($0.replica) }.compactMap { reply in
             reply[shard].flatMap { $0.isUsable ? (node: reply.replica.node, end: $0.end) : nil }
         }
-        let (best, left) = (usable.max { $0.end.isBehind($1.end) }, usable.count { $0.end.index > .zero })
+        let best = usable.max { $0.end.isBehind($1.end) }
+        let left = usable.count { $0.end.index > .zero }
         // The backup may have followed the side of a fork that is given up.
         let isForked = left > 0 && !(forked.isEmpty && forks(of: shard, map).isEmpty)
         let saved = isForked ? nil : backup?.ends.first { $0.shard == shard }
@@ -300,7 +316,8 @@ package struct DisasterRecovery: Sendable {
     }
 
     private mutating func follow(_ plan: Plan) throws(Refusal) {
-        let (map, epoch) = (plan.map, plan.map.epoch)
+        let map = plan.map
+        let epoch = plan.map.epoch
         let entered = survivors.filter { $0.map?.epoch ?? .zero >= epoch }
         guard entered.allSatisfy({ $0.map?.epoch == epoch && $0.map?.recovery == number }) else { throw .overtaken }
         step = .pause

@@ -134,7 +134,8 @@ package struct Planner {
 
     /// Why `targets` is empty.
     private func lack(of shard: ShardID, from: NodeID) -> String {
-        let (spares, city) = (spares(for: shard), map.topology.node(from)?.city ?? "its city")
+        let spares = spares(for: shard)
+        let city = map.topology.node(from)?.city ?? "its city"
         if spares.isEmpty {
             return "too few connected nodes stay for \(map.wanted(shard).count) replicas; add a node in \(city)"
         }
@@ -150,7 +151,8 @@ package struct Planner {
     /// Whether the target's city would have no more replicas than the source's has now. Then the shard is in as many
     /// cities as before, and survives the loss of each as well.
     private func keepsCities(_ shard: ShardID, from: NodeID, to: TopologyNode) -> Bool {
-        let (others, city) = (others(shard, than: from), map.topology.node(from)?.city)
+        let others = others(shard, than: from)
+        let city = map.topology.node(from)?.city
         return others.count { $0.city == to.city } <= others.count { $0.city == city }
     }
 

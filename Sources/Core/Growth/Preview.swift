@@ -55,7 +55,8 @@ extension Census {
             report.mapNumber = map.number
             report.replicas = map.shards(of: report.replica.node).map { shard in
                 var replica = leaders[Int(shard.rawValue)] ?? ReplicaReport(shard: shard)
-                (replica.voters, replica.others) = (voters[Int(shard.rawValue)], [])
+                replica.voters = voters[Int(shard.rawValue)]
+                replica.others = []
                 return replica
             }
             report.freeDiskBytes = free(report.freeDiskBytes, old, \.diskBytes)
@@ -120,7 +121,8 @@ extension ClusterMap {
             next.deadAfterSeconds = seconds
         case .readdress(var node):
             let old = try known(node.id)
-            (node.city, node.dataCentre) = (old.city, old.dataCentre)
+            node.city = old.city
+            node.dataCentre = old.dataCentre
             next.topology.nodes.removeAll { $0.id == node.id }
             try next.add(node)
         }

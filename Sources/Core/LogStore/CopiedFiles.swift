@@ -36,7 +36,8 @@ package struct RunFileCheck {
     private var header: RunHeader?
 
     package init(_ name: RunName, cluster: ClusterID) {
-        (self.name, format) = (name, RunBlocks(name, cluster: cluster))
+        self.name = name
+        format = RunBlocks(name, cluster: cluster)
     }
 
     package var isComplete: Bool { header.map { offset >= $0.bytes } ?? false }

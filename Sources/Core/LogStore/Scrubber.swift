@@ -36,12 +36,18 @@ package final class Scrubber {
     private var due: MonotonicTime
 
     package init(_ runs: RunStore, period: MonotonicTime.Span, now: MonotonicTime) {
-        (self.runs, self.period, finishedAt, due) = (runs, period, now, now + min(period, Self.longestPause))
+        self.runs = runs
+        self.period = period
+        finishedAt = now
+        due = now + min(period, Self.longestPause)
     }
 
     /// Begins a new pass without pauses, and returns its number.
     package func hurry() -> Int {
-        (isHurried, due, files, part) = (true, MonotonicTime(0), [], nil)
+        isHurried = true
+        due = MonotonicTime(0)
+        files = []
+        part = nil
         return progress.begun + 1
     }
 
@@ -77,7 +83,8 @@ package final class Scrubber {
         let range = range(of: part)
         let share = min(1, Double(range.count) / Double(progress.totalBytes))
         let pause = MonotonicTime.Span(nanoseconds: UInt64(Double(period.nanoseconds) * share))
-        (read, due) = ((range, nil), isHurried ? now : now + min(pause, Self.longestPause))
+        read = (range, nil)
+        due = isHurried ? now : now + min(pause, Self.longestPause)
         runs.disk.perform(.read(file, offset: UInt64(range.lowerBound), count: range.count)) { [unowned self] in
             read?.result = $0
         }
@@ -91,13 +98,16 @@ package final class Scrubber {
         all += runs.sets.flatMap(\.sound).map { (.run($0.name), Int($0.header?.bytes ?? 0)) }
         files = all.shuffled(using: &random)[...]
         progress.begun += 1
-        (progress.doneBytes, progress.totalBytes) = (0, all.reduce(0) { $0 + $1.bytes })
+        progress.doneBytes = 0
+        progress.totalBytes = all.reduce(0) { $0 + $1.bytes }
     }
 
     private func endFile(_ now: MonotonicTime) {
         progress.doneBytes += files.removeFirst().bytes
         guard files.isEmpty else { return }
-        (progress.finished, finishedAt, isHurried) = (progress.begun, now, false)
+        progress.finished = progress.begun
+        finishedAt = now
+        isHurried = false
         due = now + min(period, Self.longestPause)
     }
 
@@ -174,7 +184,8 @@ package final class Scrubber {
             guard let header, !header.sections.isEmpty else { return discard(info, &log, &events) }
             return .sections(info, header.sections[...], done: 0, checksum: 0)
         case .sections(let info, let sections, let done, let before):
-            let (section, checksum) = (sections[sections.startIndex], crc32c(slab.bytes, from: before))
+            let section = sections[sections.startIndex]
+            let checksum = crc32c(slab.bytes, from: before)
             if done + range.count < section.length {
                 return .sections(info, sections, done: done + range.count, checksum: checksum)
             }

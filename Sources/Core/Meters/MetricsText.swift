@@ -13,7 +13,8 @@ package struct MetricsText: Sendable {
     /// Adds each metric with all its samples, because HELP and TYPE may appear only once for each name.
     package mutating func add<Source>(_ meters: [Meter<Source>], of source: Source) {
         for meter in meters {
-            (name, labels) = (meter.metric.name, meter.metric.labels)
+            name = meter.metric.name
+            labels = meter.metric.labels
             text += "# HELP \(name) \(meter.metric.help)\n# TYPE \(name) \(meter.metric.kind.rawValue)\n"
             meter.write(source, &self)
         }

@@ -164,7 +164,8 @@ extension RaftMessage {
         guard flags <= (kind == .heartbeat ? 3 : 1) else {
             throw .invalid(field: "raft message flags", value: UInt64(flags))
         }
-        let (from, to) = (try reader.replica(), try reader.replica())
+        let from = try reader.replica()
+        let to = try reader.replica()
         let term = Term(try number(&reader, "raft term"))
         let body = try decodeBody(kind, flag: flags & 1 == 1, hasGrant: flags & 2 == 2, term: term, &reader)
         return RaftMessage(group: group, from: from, to: to, term: term, body: body)
@@ -187,7 +188,8 @@ extension RaftMessage {
             return .appendReject(reject, try report(&reader, flag))
         case .heartbeat:
             let sequence = try number(&reader, "raft sequence")
-            let (commit, match) = (try index(&reader), try index(&reader))
+            let commit = try index(&reader)
+            let match = try index(&reader)
             let grant =
                 hasGrant
                 ? RecoveryGrant(nonce: RecoveryNonce(rawValue: try reader.u64()), index: try index(&reader)) : nil
@@ -232,7 +234,8 @@ extension RaftMessage {
         let count = try reader.count("raft entries", atMost: Limits.maximumInflightEntries)
         var headers = WireReader(try reader.raw(count * entryHeaderSize))
         append.entries.reserveCapacity(count)
-        var (index, lowest) = (append.previousIndex, append.previousTerm)
+        var index = append.previousIndex
+        var lowest = append.previousTerm
         for _ in 0..<count {
             let header = try entryHeader(&headers)
             // Terms in a log never fall, and a leader has nothing from a later term than its own.

@@ -184,7 +184,8 @@ extension RaftReplica {
     }
 
     private mutating func tally(_ effects: inout [RaftEffect]) {
-        let (granted, refused) = (granted, refused)
+        let granted = granted
+        let refused = refused
         let outcome = Quorum.outcome(of: memberships.current) { voter in
             granted.contains(voter) ? true : refused.contains(voter) ? false : nil
         }

@@ -33,7 +33,8 @@ extension RaftReplica {
 
     /// Combines everything that `inspect` shows into 64 bits. They change whenever the inspection changes.
     package mutating func inspectStamp() -> UInt64 {
-        var (stamp, factor) = (term.rawValue, UInt64(1))
+        var stamp = term.rawValue
+        var factor = UInt64(1)
         // A polynomial of the values that may change. It is cheap, and changes of two values do not cancel out in
         // practice. The powers are constants, so the products do not wait for each other.
         func mix(_ word: UInt64) {

@@ -62,12 +62,14 @@ extension RaftReplica {
         guard heardLeader(from, &effects) else { return }
         leaderSequence = max(leaderSequence, message.sequence)
         var entries = message.entries[...]
-        var (previousIndex, previousTerm) = (message.previousIndex, message.previousTerm)
+        var previousIndex = message.previousIndex
+        var previousTerm = message.previousTerm
         // Entries that are committed here are the same in the leader's log. Only check that, and skip them.
         if previousIndex <= commit, contradictsCommitted(previousIndex, previousTerm, &effects) { return }
         while previousIndex < commit, let first = entries.first {
             if contradictsCommitted(first.index, first.term, &effects) { return }
-            (previousIndex, previousTerm) = (first.index, first.term)
+            previousIndex = first.index
+            previousTerm = first.term
             entries = entries.dropFirst()
         }
         if previousIndex > commit, !matches(previousIndex, previousTerm) { return reject(from, message, &effects) }

@@ -175,7 +175,8 @@ extension RaftReplica {
         observe(now, wall)
         guard role == .leader, let position = follower(replica), followers[position].loading else { return }
         followers[position].loading = false
-        let (state, next) = (followers[position].state, followers[position].next)
+        let state = followers[position].state
+        let next = followers[position].next
         let usable = state == .probe || state == .replicate
         if usable, let first = entries.first, first.index == next,
             let previousTerm = log.term(at: first.index.previous), areOurs(entries)

@@ -35,7 +35,8 @@ extension RaftReplica {
         }
         followers[position].repliedSequence = max(followers[position].repliedSequence, report.sequence)
         // After `matchSequence`, the follower's log must reach `match`. A shorter log has lost durable entries.
-        let (match, matchSequence) = (followers[position].match, followers[position].matchSequence)
+        let match = followers[position].match
+        let matchSequence = followers[position].matchSequence
         if report.sequence > matchSequence, report.lastIndex < match {
             followers[position].become(.quarantined, next: match.next)
             followers[position].match = .zero
@@ -53,7 +54,8 @@ extension RaftReplica {
             followers[position].matchSequence = sequence
             followers[position].acknowledged(through: match)
         }
-        let (next, agreed) = (followers[position].next, max(followers[position].match, report.matched))
+        let next = followers[position].next
+        let agreed = max(followers[position].match, report.matched)
         // A recovering follower may not acknowledge these entries, but it has them. So further entries can be sent.
         if report.nonce != nil { followers[position].acknowledged(through: agreed) }
         let isReplyToNewest = report.sequence >= followers[position].appendSequence
@@ -82,7 +84,8 @@ extension RaftReplica {
     ) {
         guard let position = heard(from, report, &effects) else { return }
         confirmReads(&effects)
-        let (next, match) = (followers[position].next, followers[position].match)
+        let next = followers[position].next
+        let match = followers[position].match
         let isStale =
             switch followers[position].state {
             case .probe: reject.previousIndex != next.previous

@@ -82,7 +82,8 @@ public struct Hello: ClientMessage, Hashable {
         try coder.check(minimumVersion <= maximumVersion, "hello versions", minimumVersion)
         try coder.field(&cluster)
         try coder.field(&side, "hello side")
-        var (node, incarnation) = (replica?.node, replica?.incarnation)
+        var node = replica?.node
+        var incarnation = replica?.incarnation
         try coder.field(&node)
         try coder.field(&incarnation)
         if let node, let incarnation { replica = ReplicaID(node: node, incarnation: incarnation) }

@@ -104,7 +104,8 @@ public struct GroupStatus: WireStruct, Hashable {
         try coder.field(&lastTerm)
         try coder.field(&ledgerTime)
         try coder.field(&directoryVersion)
-        var (first, last) = (openDays?.lowerBound ?? BusinessDay.none, openDays?.upperBound ?? BusinessDay.none)
+        var first = openDays?.lowerBound ?? BusinessDay.none
+        var last = openDays?.upperBound ?? BusinessDay.none
         try coder.field(&first)
         try coder.field(&last)
         try coder.check(first <= last, "open days", first.rawValue)

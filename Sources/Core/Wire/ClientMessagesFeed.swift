@@ -104,7 +104,8 @@ public struct FeedFrame {
         guard status <= 3 else { throw .invalid(field: "feed status", value: UInt64(status)) }
         let count = Int(try reader.u16())
         guard count <= maximumLines else { throw .invalid(field: "feed lines", value: UInt64(count)) }
-        let (epoch, next): (Epoch, Ordinal) = (try reader.id(), try reader.id())
+        let epoch: Epoch = try reader.id()
+        let next: Ordinal = try reader.id()
         let lostAfter = status & 2 == 0 ? nil : WallTime(try reader.u64())
         let bytes = try reader.raw(count * PaymentNotification.size)
         try reader.expectEnd()

@@ -89,7 +89,8 @@ extension Operation: WireValue {
         let tag = try reader.u8()
         switch tag {
         case 1:
-            let (shard, node): (ShardID, NodeID) = (try reader.id(), try reader.id())
+            let shard: ShardID = try reader.id()
+            let node: NodeID = try reader.id()
             self = .transferLeadership(shard: shard, to: node == .zero ? nil : node)
         case 8: self = .confirmDate(shard: try reader.id(), today: try reader.id())
         case 9: self = .payWithoutDirectory(shard: try reader.id())

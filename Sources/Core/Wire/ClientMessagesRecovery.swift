@@ -15,7 +15,9 @@ public struct RecoveryRequest: Request, Hashable {
     public var leads: [ShardID]
 
     public init(to node: NodeID, map: ClusterMap? = nil, leads: [ShardID] = []) {
-        (self.node, self.map, self.leads) = (node, map, leads)
+        self.node = node
+        self.map = map
+        self.leads = leads
     }
 
     public var senders: Senders { .operators }
@@ -41,7 +43,10 @@ public struct LogEnd: WireStruct, Hashable {
     public var ledgerTime: WallTime
 
     public init(_ shard: ShardID, index: LogIndex, term: Term, ledgerTime: WallTime) {
-        (self.shard, self.index, self.term, self.ledgerTime) = (shard, index, term, ledgerTime)
+        self.shard = shard
+        self.index = index
+        self.term = term
+        self.ledgerTime = ledgerTime
     }
 
     /// Raft's order of logs (§5.4.1).
@@ -77,7 +82,11 @@ public struct RecoveryReply: ClientMessage, Hashable {
             end: LogEnd, isUsable: Bool, leads: Bool, epoch: Epoch, voters: [ReplicaID], applied: Ordinal = .zero
         ) {
             self.applied = applied
-            (self.end, self.isUsable, self.leads, self.epoch, self.voters) = (end, isUsable, leads, epoch, voters)
+            self.end = end
+            self.isUsable = isUsable
+            self.leads = leads
+            self.epoch = epoch
+            self.voters = voters
         }
 
         public static let blank = Replica(end: .blank, isUsable: false, leads: false, epoch: .zero, voters: [])
@@ -102,7 +111,9 @@ public struct RecoveryReply: ClientMessage, Hashable {
     public var forks: [ClusterMap.Fork] = []
 
     public init(_ replica: ReplicaID, map: ClusterMap? = nil, replicas: [Replica] = []) {
-        (self.replica, self.map, self.replicas) = (replica, map, replicas)
+        self.replica = replica
+        self.map = map
+        self.replicas = replicas
     }
 
     public subscript(shard: ShardID) -> Replica? { replicas.first { $0.end.shard == shard } }

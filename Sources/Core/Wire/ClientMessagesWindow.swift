@@ -33,7 +33,8 @@ extension WindowOperation: WireValue {
 
     public init(decoding reader: inout WireReader) throws(WireError) {
         let tag = try reader.u16()
-        let (epoch, window): (Epoch, WindowID) = (try reader.id(), try reader.id())
+        let epoch: Epoch = try reader.id()
+        let window: WindowID = try reader.id()
         let value = try reader.u64()
         switch (tag, epoch) {
         case (1, .zero) where window > .zero && value == 0: self = .cutOff(window)

@@ -186,7 +186,8 @@ extension DirectoryChange: WireValue {
         case 3: self = .calendar(try CalendarOverrides(decoding: &reader))
         case 4: self = .merchant(try Merchant(decoding: &reader))
         case 5, 8:
-            let (participant, flag): (ParticipantID, UInt8) = (try reader.id(), try reader.u8())
+            let participant: ParticipantID = try reader.id()
+            let flag: UInt8 = try reader.u8()
             guard flag <= 1 else { throw .invalid(field: "participant flag", value: UInt64(flag)) }
             self = tag == 5 ? .defaulted(participant, flag == 1) : .standIn(participant, flag == 1)
         case 6: self = .profile(try ParticipantProfile(decoding: &reader))

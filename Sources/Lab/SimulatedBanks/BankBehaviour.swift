@@ -34,7 +34,8 @@ package struct BankBehaviour: Hashable, Sendable {
     /// money.
     package static let usual: BankBehaviour = {
         var behaviour = BankBehaviour()
-        (behaviour.medianMilliseconds, behaviour.tailMilliseconds) = (60, 200)
+        behaviour.medianMilliseconds = 60
+        behaviour.tailMilliseconds = 200
         behaviour.declines = [
             Decline(.accountInsufficientFunds, share: 0.025), Decline(.accountLimitExceeded, share: 0.005),
             Decline(.accountBlocked, share: 0.003), Decline(.payerNotVerified, share: 0.003),

@@ -106,7 +106,8 @@ struct BankDesk {
     /// - Parameter mayRepeat: whether a response without a result is sent again.
     mutating func ended(_ completions: [Completion], mayRepeat: Bool) throws(Failure) {
         for completion in completions {
-            let (batch, position) = (Int(completion.token), Int(completion.position))
+            let batch = Int(completion.token)
+            let position = Int(completion.position)
             let lane = outbox.lane(of: batch)
             if lane % 2 == 0 {
                 switch completion.result {

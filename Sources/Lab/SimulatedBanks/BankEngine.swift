@@ -72,7 +72,8 @@ final class BankEngine: ClientDriverOwner {
             if !output.completions.isEmpty { try desk.ended(output.completions, mayRepeat: phase != .draining) }
             if !output.calls.isEmpty { try signings.receive(output.calls) }
             guard !output.feeds.isEmpty else { return }
-            let (now, others) = (milliseconds(Clocks.monotonic()), configuration.leftOut())
+            let now = milliseconds(Clocks.monotonic())
+            let others = configuration.leftOut()
             for (token, event) in output.feeds {
                 switch event {
                 case .refused(let refusal): end(.failure(ClientError.refused(refusal)))

@@ -26,7 +26,8 @@ package enum Daemon {
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
             throw Failure.file(path: "the daemon", action: "make a socket for", code: errno)
         }
-        let (ours, theirs) = (ends[0], ends[1])
+        let ours = ends[0]
+        let theirs = ends[1]
         var options = PlatformOptions()
         options.createSession = true
         let result = try await Subprocess.run(

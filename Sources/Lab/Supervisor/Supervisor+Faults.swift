@@ -33,7 +33,8 @@ extension Supervisor {
         try check(new, status, acceptsLoss: acceptsLoss)
         newestFault += 1
         let number = newestFault
-        (new.number, new.keeper) = (number, keeper)
+        new.number = number
+        new.keeper = keeper
         // Remote nodes may have had faults from earlier supervisors, and a node's revision must keep growing.
         for node in status.nodes where nodeFaults[node.id] == nil {
             nodeFaults[node.id, default: NodeFaults()].revision = node.faults?.revision ?? 0
@@ -108,14 +109,16 @@ extension Supervisor {
     func forgetFaults() async {
         for fault in now.faults { progress("ended\(now.isElsewhere ? "" : " with the cluster"): \(fault.text)") }
         for task in faultTasks.values { task.cancel() }
-        (now.faults, faultTasks) = ([], [:])
+        now.faults = []
+        faultTasks = [:]
         // Only a node that is not paused, and whose disk works, can stop gracefully. If the files cannot be written,
         // for example to a full disk, that must not keep the nodes running.
         signal(now.children.map(\.name), SIGCONT)
         _ = try? setNodeFaults([])
         await sendFaults(to: Array(unconfirmed))
         renewal.take()?.cancel()
-        (nodeFaults, unconfirmed) = ([:], [])
+        nodeFaults = [:]
+        unconfirmed = []
     }
 
     /// A manual command overrides a fault. From now on, no fault stops or starts these children.

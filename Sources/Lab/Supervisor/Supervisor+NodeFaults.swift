@@ -39,7 +39,8 @@ extension Supervisor {
         if renewal == nil, !ids.isEmpty, now.phase == .running { renewal = Task { await renewLeases() } }
         let awake = ids.filter { now[$0].map { $0.isRunning && !Self.isPaused($0.pid) } ?? now.isElsewhere }
         guard !awake.isEmpty, let nodes = try? Nodes(of: workspace) else { return nil }
-        let (sent, owner) = (nodeFaults, leaseOwner)
+        let sent = nodeFaults
+        let owner = leaseOwner
         let replies = await Nodes.each(awake) { node throws(NodeError) in
             try await nodes.send(.fault, JSON.text(FaultLease(sent[node] ?? NodeFaults(), owner: owner)), to: node)
         }

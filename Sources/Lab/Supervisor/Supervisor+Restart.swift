@@ -131,7 +131,8 @@ extension Supervisor {
         defer { now.changes -= 1 }
         // Two wipes at once could each count on the disk of the other.
         try await change { supervisor in
-            let (workspace, name) = (supervisor.workspace, Child.node(node).name)
+            let workspace = supervisor.workspace
+            let name = Child.node(node).name
             try await workspace.survey().requireRuns(without: [node])
             let ran = supervisor.now.runningNodes.contains(node)
             _ = await supervisor.terminate([node])

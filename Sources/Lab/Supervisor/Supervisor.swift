@@ -96,7 +96,10 @@ package actor Supervisor {
         return try await supervisor.supervise { try await body(SupervisorClient(workspace, progress: progress)) }
     }
 
-    private func beginElsewhere() { (now.isElsewhere, now.phase) = (true, .running) }
+    private func beginElsewhere() {
+        now.isElsewhere = true
+        now.phase = .running
+    }
 
     /// A node that starts here would be a second one with its id.
     func requireNodesHere(_ node: NodeID? = nil) throws(Failure) {

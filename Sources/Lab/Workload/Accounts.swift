@@ -64,7 +64,8 @@ extension Instruction {
         let rank = Accounts.businessRank(of: businesses, random: UInt32(truncatingIfNeeded: bits))
         let sixteenth = bits & 15
         let other: UInt64
-        (merchant, purpose) = (0, 0)
+        merchant = 0
+        purpose = 0
         if sixteenth < (isPayout ? 6 : 1) {
             // The customer's own wallet.
             other = customer &* 0xBF58_476D_1CE4_E5B9 &+ UInt64(institution.rawValue)

@@ -30,7 +30,9 @@ package struct BankBooks: Sendable {
     package mutating func book(_ lines: [PaymentNotification], for participants: Set<ParticipantID>) {
         if recent.count > 2 * Self.recentBookings { recent.removeFirst(Self.recentBookings) }
         for line in lines where line.payment.kind?.isPayment == true && line.payment.amount > 0 {
-            let (payment, window, role) = (line.payment, line.decision.window.rawValue, line.role(of: participants))
+            let payment = line.payment
+            let window = line.decision.window.rawValue
+            let role = line.role(of: participants)
             // The shards forget their old reports too.
             if windows[window] == nil { windows[window &- UInt32(Limits.keptReports)] = nil }
             func book(_ participant: ParticipantID, isDebit: Bool) {
@@ -82,7 +84,8 @@ package struct BankBooks: Sendable {
 
     /// The first participant whose books differ from the reports of all shards; `nil` = none.
     package func difference(from rows: [SettlementRow], in window: WindowID) -> String? {
-        let (own, ledger) = (windows[window.rawValue] ?? [:], Dictionary(rows.map { ($0.participant, $0) }) { $1 })
+        let own = windows[window.rawValue] ?? [:]
+        let ledger = Dictionary(rows.map { ($0.participant, $0) }) { $1 }
         func text(_ row: SettlementRow?) -> String {
             "debits of \(Money(row?.debits ?? 0, currency: Population.currency)) and credits of "
                 + "\(Money(row?.credits ?? 0, currency: Population.currency))"

@@ -33,7 +33,9 @@ package final class BatchSender: ClientDriverOwner {
     private var finished: EventLoopPromise<Counts>?
 
     private init(_ numbers: Range<Int>, batch: Int, record: @escaping @Sendable (Int) -> Instruction) {
-        (unsent, self.batch, self.record) = (numbers, batch, record)
+        unsent = numbers
+        self.batch = batch
+        self.record = record
     }
 
     /// Ends early after a record that has timed out, and when the task is cancelled.
@@ -45,9 +47,12 @@ package final class BatchSender: ClientDriverOwner {
         let (sender, finished) = try await loop.submit { () -> (NIOLoopBound<BatchSender>, EventLoopFuture<Counts>) in
             var configuration = ClientConfiguration()
             configuration.maximumPending = batchesInFlight * topology.shardCount + 1
-            (configuration.retriesLogged, configuration.sheds) = (false, false)
-            (configuration.silence, configuration.giveUpSilent) = (timeout, timeout)
-            (configuration.resendAlways, configuration.reconnectMaximum) = (timeout, .milliseconds(10))
+            configuration.retriesLogged = false
+            configuration.sheds = false
+            configuration.silence = timeout
+            configuration.giveUpSilent = timeout
+            configuration.resendAlways = timeout
+            configuration.reconnectMaximum = .milliseconds(10)
             let sender = BatchSender(numbers, batch: batch, record: record)
             sender.driver = try ClientDriver(
                 loop: loop, topology: topology, identities: [identity], configuration: configuration, owner: sender)

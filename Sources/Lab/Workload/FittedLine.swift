@@ -16,6 +16,8 @@ package struct FittedLine: Sendable {
         let slope = sum { x, y in (x - mean.x) * (y - mean.y) } / spread
         let intercept = mean.y - slope * mean.x
         let rest = sum { x, y in (y - intercept - slope * x) * (y - intercept - slope * x) }
-        (self.intercept, self.slope, error) = (intercept, slope, (rest / (count - 2) / spread).squareRoot())
+        self.intercept = intercept
+        self.slope = slope
+        error = (rest / (count - 2) / spread).squareRoot()
     }
 }

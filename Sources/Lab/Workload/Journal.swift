@@ -45,7 +45,8 @@ final class LineFile {
         buffer = []
         buffer.reserveCapacity(Self.chunkBytes + 4_096)
         shared.queued.add(bytes.count, ordering: .relaxed)
-        let (shared, descriptor) = (shared, descriptor)
+        let shared = shared
+        let descriptor = descriptor
         writer.submit { _ in
             Self.write(bytes, to: descriptor, shared)
             // This starts the write-back. Otherwise the kernel writes half a minute of lines at once, and the nodes on
@@ -117,7 +118,8 @@ final class KeptJournal {
     func write(to file: LineFile, slots: SlotMap) {
         var format = JournalFormat()
         full.append(open)
-        (open, spare) = ([], [])
+        open = []
+        spare = []
         for index in full.indices {
             for end in full[index] {
                 format.append(end.id, end.result, shard: slots.route(end.id), to: &file.buffer)
@@ -196,15 +198,18 @@ struct JournalFormat {
         @inline(__always)
         mutating func add(_ text: StaticString, _ number: some BinaryInteger) {
             add(text)
-            var (rest, first) = (UInt64(number), count)
+            var rest = UInt64(number)
+            var first = count
             repeat {
                 memory[count] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
-                (rest, count) = (rest / 10, count + 1)
+                rest = rest / 10
+                count = count + 1
             } while rest > 0
             var last = count - 1
             while first < last {
                 memory.swapAt(first, last)
-                (first, last) = (first + 1, last - 1)
+                first = first + 1
+                last = last - 1
             }
         }
     }

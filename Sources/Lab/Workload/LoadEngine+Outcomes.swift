@@ -31,7 +31,8 @@ extension LoadEngine {
 
     /// Learns which banks and quorums the faults have stopped.
     func followExcuses(_ now: MonotonicTime) {
-        let (excuses, elapsed) = (configuration.excuses.current, (now - start).nanoseconds)
+        let excuses = configuration.excuses.current
+        let elapsed = (now - start).nanoseconds
         if excuses.banks != statistics.service.excuses.banks {
             for id in openPayments.markTouched(by: excuses) {
                 let shard = configuration.topology.slots.route(id)

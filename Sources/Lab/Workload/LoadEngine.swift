@@ -336,7 +336,8 @@ final class LoadEngine: ClientDriverOwner {
         let records = lanes.batches[batch].instructions
         let taken = driver.submit(
             records, identity: lanes.identity(lane), deadline: now + timeout, token: UInt64(batch), now: now)
-        let (shard, elapsed) = (lanes.shard(lane), (now - start).nanoseconds)
+        let shard = lanes.shard(lane)
+        let elapsed = (now - start).nanoseconds
         for (position, intended) in lanes.batches[batch].intended.enumerated() {
             count(records[position], isSent: position < taken, to: shard, intended, elapsed)
         }

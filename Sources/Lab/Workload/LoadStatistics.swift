@@ -76,7 +76,9 @@ struct LoadStatistics {
 
     /// Begins a new measurement, and forgets everything before it.
     mutating func begin(now: MonotonicTime, elapsed: UInt64, processes: [Int32]) {
-        (counts, before, mostBusy) = (Counts(), Counts(), 0)
+        counts = Counts()
+        before = Counts()
+        mostBusy = 0
         service.begin(at: elapsed)
         acceptedByShard = acceptedByShard.map { _ in 0 }
         outcomes = [UInt64](repeating: 0, count: 256)
@@ -89,7 +91,8 @@ struct LoadStatistics {
         from = elapsed
         intervalStart = now
         busyBefore = suanpan_thread_cpu_nanoseconds()
-        (busyStart, busyStartCPU) = (now, busyBefore)
+        busyStart = now
+        busyStartCPU = busyBefore
         ownCPU = suanpan_process_cpu_nanoseconds()
         processCPU = processes.map { ProcessCPU.of($0)?.total ?? 0 }
     }
@@ -167,7 +170,8 @@ struct LoadStatistics {
         let busySpan = (now - busyStart).nanoseconds
         if busySpan > 500_000_000 {
             mostBusy = max(mostBusy, Double(cpu - busyStartCPU) / Double(busySpan))
-            (busyStart, busyStartCPU) = (now, cpu)
+            busyStart = now
+            busyStartCPU = cpu
         }
         interval.offered = counts.offered - before.offered
         interval.sent = counts.sent - before.sent
@@ -203,10 +207,14 @@ struct LoadStatistics {
         var result = LoadResult()
         result.seconds = max(Double(to - min(from, to)) / 1e9, 1e-3)
         result.offeredRate = Double(counts.offered) / result.seconds
-        (result.sent, result.withAuthorisation) = (counts.sent, counts.withAuthorisation)
-        (result.notSent, result.late) = (counts.notSent, counts.late)
-        (result.accepted, result.unknown) = (counts.accepted, counts.unknown + UInt64(open))
-        (result.decidedInTime, result.acceptedInTime) = (inTime.allDecided, inTime.allAccepted)
+        result.sent = counts.sent
+        result.withAuthorisation = counts.withAuthorisation
+        result.notSent = counts.notSent
+        result.late = counts.late
+        result.accepted = counts.accepted
+        result.unknown = counts.unknown + UInt64(open)
+        result.decidedInTime = inTime.allDecided
+        result.acceptedInTime = inTime.allAccepted
         result.acceptedPerSecond = Double(inTime.allAccepted) / result.seconds
         result.rejected = Self.named(outcomes) { Outcome(rawValue: $0)?.name }
         result.rejected[Outcome.accepted.name] = nil

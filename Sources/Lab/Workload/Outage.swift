@@ -73,7 +73,8 @@ package struct OutageMeter: Sendable {
         var outages: [Outage] = []
         for shard in shards.indices {
             endIfIdle(shard, at: now)
-            let (longest, since) = (shards[shard].longest, shards[shard].owingSince ?? now)
+            let longest = shards[shard].longest
+            let since = shards[shard].owingSince ?? now
             shards[shard].longest = (0, 0)
             for (begin, end, isOver) in [(longest.begin, longest.end, true), (since, now, false)]
             where (begin..<end).overlaps(measured) {

@@ -38,7 +38,8 @@ struct PatternSource {
         let suspect = account(.suspect)
         switch pattern {
         case .largeValue:
-            let (payee, parts) = (account(.suspect, apartFrom: suspect), number(1...4))
+            let payee = account(.suspect, apartFrom: suspect)
+            let parts = number(1...4)
             let amounts = split(yuan(520_000...3_000_000), into: parts)
             return ([amounts.map { Transfer(payer: suspect, payee: payee, amount: $0) }], [suspect, payee])
         case .structuring:

@@ -192,14 +192,16 @@ package struct PaymentGenerator {
 
     /// A payment in CNY between given accounts. An institution sends its own payouts and its merchants' sales.
     mutating func payment(_ transfer: Transfer) -> (payment: Instruction, identity: Int) {
-        let (payer, payee) = (transfer.payer, transfer.payee)
+        let payer = transfer.payer
+        let payee = transfer.payee
         let own = institutionIDs.firstIndex(of: payer.participant)
         let position = own ?? institutionIDs.firstIndex(of: payee.participant) ?? institutions.draw(&random)
         var payment = Instruction(
             id: newID(debtor: payer.participant, instructing: institutionIDs[position]),
             kind: payee.isMerchant ? .qrConsumerPresented : own == nil ? .gatewayPayment : .payout,
             amount: transfer.amount, currency: Population.currency, creditor: payee.participant)
-        (payment.debtorAccount, payment.creditorAccount) = (payer.token, payee.token)
+        payment.debtorAccount = payer.token
+        payment.creditorAccount = payee.token
         if payee.isMerchant { payment.setMerchant(account: payee.token) }
         payment.complete(
             authorised: own == nil ? authorisesOthers : authorisesPayouts, reference: sequence, bits: random.next())

@@ -21,7 +21,9 @@ struct ServiceMeter {
 
     /// Forgets everything before this moment, at which the measurement begins.
     mutating func begin(at now: UInt64) {
-        (availability, withQuorum, longestOutage) = (Availability(), Availability(), 0)
+        availability = Availability()
+        withQuorum = Availability()
+        longestOutage = 0
         waitsWithQuorum.reset()
         otherWaits.reset()
         outages.measured = now..<UInt64.max
@@ -60,7 +62,8 @@ struct ServiceMeter {
 
     /// - Parameter open: the payments that had no outcome when somebody ended the wait for them.
     func write(to result: inout LoadResult, open: Int) {
-        (result.availability, result.availabilityWithQuorum) = (availability, withQuorum)
+        result.availability = availability
+        result.availabilityWithQuorum = withQuorum
         if open > 0 { result.availability.unserved[.unknown, default: 0] += UInt64(open) }
         result.p99WithQuorumMs = LoadStatistics.milliseconds(waitsWithQuorum, 99)
         var waits = otherWaits

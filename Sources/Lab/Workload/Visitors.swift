@@ -15,8 +15,11 @@ package struct LoadAbroad: Sendable {
             _ participant: ParticipantID, currency: UInt16, receiver: ParticipantID, provider: ParticipantID,
             price: @escaping @Sendable (UInt64) -> UInt64?
         ) {
-            (self.participant, self.currency, self.price) = (participant, currency, price)
-            (self.receiver, self.provider) = (receiver, provider)
+            self.participant = participant
+            self.currency = currency
+            self.price = price
+            self.receiver = receiver
+            self.provider = provider
         }
     }
 
@@ -59,7 +62,8 @@ package struct Visitors {
         offered: UInt64, at time: UInt64, from generator: inout PaymentGenerator
     ) -> (payment: Instruction, identity: Int)? {
         guard offered / Self.share != round, time >= due else { return nil }
-        (round, due) = (offered / Self.share, time + Self.pause)
+        round = offered / Self.share
+        due = time + Self.pause
         isCard.toggle()
         guard let debtor = isCard ? abroad.cardNetwork : abroad.wallet?.participant else { return nil }
         let payer = Accounts.customer(at: debtor, of: Self.accounts, random: UInt32(random.next() >> 32))
@@ -79,7 +83,8 @@ package struct Visitors {
             to: wallet.receiver,
             for: ExchangeOrder(amount: purchase.amount, payee: purchase.payee.participant, provider: wallet.provider),
             timeout: .seconds(5))
-        (payment.debtorAccount, payment.creditorAccount) = (payer, purchase.payee.token)
+        payment.debtorAccount = payer
+        payment.creditorAccount = purchase.payee.token
         return (payment, walletIdentity)
     }
 }

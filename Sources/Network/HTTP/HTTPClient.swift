@@ -22,7 +22,10 @@ package final class HTTPClient: Sendable {
 
     /// - Parameter credentials: for HTTPS. Then the server needs a certificate of the same authority that names `host`.
     package init(host: String, port: Int, credentials: TLSCredentials? = nil, bodyBytes: Int = 8 << 20) {
-        (self.host, self.port, self.credentials, self.bodyBytes) = (host, port, credentials, bodyBytes)
+        self.host = host
+        self.port = port
+        self.credentials = credentials
+        self.bodyBytes = bodyBytes
         state = .makeEmptyBox(eventLoop: loop)
     }
 
@@ -79,7 +82,8 @@ package final class HTTPClient: Sendable {
     }
 
     private func prepare(_ channel: any Channel) throws {
-        let (pipeline, reader) = (channel.pipeline.syncOperations, ResponseReader(channel))
+        let pipeline = channel.pipeline.syncOperations
+        let reader = ResponseReader(channel)
         if let tls = state.value?.tls {
             let handler = try TLSHandler(context: tls.context, buffers: tls.buffers, host: host) { result in
                 if case .failure(let error) = result { reader.response?.fail(error) }

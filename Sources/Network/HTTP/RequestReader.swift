@@ -81,7 +81,10 @@ final class RequestReader: ChannelInboundHandler {
     }
 
     private func begin() {
-        if phase == .idle { (phase, deadline) = (.receiving, .now() + limits.timeout) }
+        if phase == .idle {
+            phase = .receiving
+            deadline = .now() + limits.timeout
+        }
     }
 
     private func take(_ part: Result<HTTPServerRequestPart, HTTPError>) {
@@ -140,7 +143,10 @@ final class RequestReader: ChannelInboundHandler {
     }
 
     private func finish(_ request: Result<HTTPRequest, HTTPError>) {
-        (phase, deadline, body, refusal) = (.responding, nil, ByteBuffer(), nil)
+        phase = .responding
+        deadline = nil
+        body = ByteBuffer()
+        refusal = nil
         let reader = NIOLoopBound(self, eventLoop: channel.eventLoop)
         server.handler(request, HTTPConnection(channel: channel, headers: server.headers, reader: reader))
     }
@@ -188,13 +194,17 @@ final class RequestReader: ChannelInboundHandler {
         guard phase == .responding, let keepAlive = limits.keepAlive else { return }
         server.responded?()
         if staysOpen, !server.isDraining {
-            (phase, deadline, head, headBytes) = (.idle, .now() + keepAlive, nil, 0)
+            phase = .idle
+            deadline = .now() + keepAlive
+            head = nil
+            headBytes = 0
             let parts = early
             early = []
             parts.forEach(take)
         } else {
             // The caller may still send its body. A full close would reset the connection, and lose the response.
-            (phase, deadline) = (.ending, .now() + limits.timeout)
+            phase = .ending
+            deadline = .now() + limits.timeout
             channel.close(mode: .output, promise: nil)
         }
         intake?.resume()

@@ -46,7 +46,8 @@ package final class TLSHandler: ChannelDuplexHandler {
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) { receive(unwrapInboundIn(data), context) }
 
     private func receive(_ bytes: ByteBuffer, _ context: ChannelHandlerContext) {
-        var (reply, plaintext) = (ByteBuffer(), ByteBuffer())
+        var reply = ByteBuffer()
+        var plaintext = ByteBuffer()
         var peer: PeerIdentity?
         let wasHandshaking = session.state == .handshaking
         let failure: TLSError? = bytes.withUnsafeReadableBytes { bytes in

@@ -54,7 +54,9 @@ package final class LogSink: Sendable {
     /// - Parameter descriptor: an open file. The sink does not close it.
     package init(descriptor: Int32, options: Options = Options()) {
         capacity = options.capacity
-        let (queue, shared, recent) = (queue, shared, recent)
+        let queue = queue
+        let shared = shared
+        let recent = recent
         thread = PosixThread.start(name: "logger") {
             var writer = LogWriter(descriptor: descriptor, options: options, recent: recent)
             var counted: UInt64 = 0

@@ -115,7 +115,8 @@ struct LogWriter {
     }
 
     private mutating func format(_ line: LogSink.Line) {
-        let (start, limit) = (buffer.count, buffer.count + Self.maximumLineBytes)
+        let start = buffer.count
+        let limit = buffer.count + Self.maximumLineBytes
         let time = "\(line.time.date)T\(line.time.timeOfDay)Z"
         var metadata = line.metadata
         var fields = ["node", "event"].compactMap { key in metadata.removeValue(forKey: key).map { (key, "\($0)") } }

@@ -16,7 +16,8 @@ struct ReceiveBuffer: RecvByteBufferAllocator {
     private var isFirst = true
 
     init(shared: NIOLoopBoundBox<ByteBuffer>, connection: NIOLoopBound<SecureConnection>) {
-        (self.shared, self.connection) = (shared, connection)
+        self.shared = shared
+        self.connection = connection
     }
 
     func buffer(allocator: ByteBufferAllocator) -> ByteBuffer {

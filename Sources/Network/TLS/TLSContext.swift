@@ -105,7 +105,8 @@ package final class TLSContext {
     /// certificate.
     package var certificateSecondsLeft: Int? {
         guard let certificate = SSL_CTX_get0_certificate(current) else { return nil }
-        var (days, seconds): (Int32, Int32) = (0, 0)
+        var days: Int32 = 0
+        var seconds: Int32 = 0
         guard ASN1_TIME_diff(&days, &seconds, nil, X509_get0_notAfter(certificate)) == 1 else { return nil }
         return Int(days) * 86_400 + Int(seconds)
     }

@@ -20,7 +20,8 @@ struct TLSPieces {
 
     /// The length of the next piece at the beginning of `bytes`.
     mutating func next(of bytes: UnsafeRawBufferPointer) -> Int {
-        var (offset, records) = (0, 0)
+        var offset = 0
+        var records = 0
         while offset < bytes.count, records < Self.maximumRecords, offset < Self.pieceBytes {
             if headerRead < Self.headerBytes {
                 length = length << 8 | Int(bytes[offset])
@@ -34,7 +35,8 @@ struct TLSPieces {
             }
             if headerRead == Self.headerBytes, bodyLeft == 0 {
                 records += length & 0xFFFF <= Self.tinyBytes ? Self.tinyWeight : 1
-                (headerRead, length) = (0, 0)
+                headerRead = 0
+                length = 0
             }
         }
         return offset

@@ -15,7 +15,8 @@ extension Admin {
     package func found(timeout: Duration, whileWaiting: () throws -> Void = {}) async throws -> Bool {
         let hadBegun = try workspace.state().founding == .begun
         guard try workspace.state().founding != .done else { return false }
-        let (topology, probe) = (try workspace.topology(), try NodeProbe(workspace))
+        let topology = try workspace.topology()
+        let probe = try NodeProbe(workspace)
         var founding = Founding(topology, number: .random(in: 1 ... .max))
         var states: [FoundReply.State] = []
         while case .send(let request) = founding.step {

@@ -26,7 +26,8 @@ package final class BackupDirectory: BackupFiles {
             throw .disk("cannot list the directory \(path): check the path")
         }
         // A listing may miss a new file, and have a later one. The second has all that the first one's files need.
-        let (known, newest) = (Set(first), first.filter { $0.hasPrefix("log-") }.max() ?? "")
+        let known = Set(first)
+        let newest = first.filter { $0.hasPrefix("log-") }.max() ?? ""
         return second.filter { $0.hasPrefix("log-") ? $0 <= newest : !$0.hasPrefix("base-") || known.contains($0) }
     }
 

@@ -33,7 +33,10 @@ package final class BackupService: Sendable {
     private let target: String
     private let status = Mutex(Status())
 
-    package init(_ workspace: Workspace, target: String) { (self.workspace, self.target) = (workspace, target) }
+    package init(_ workspace: Workspace, target: String) {
+        self.workspace = workspace
+        self.target = target
+    }
 
     /// The page `/metrics`.
     package var metrics: HTTPResponse {
@@ -46,7 +49,8 @@ package final class BackupService: Sendable {
     ///
     /// - Parameter report: gets a line when the backup has become current, and for each new problem.
     package func run(report: (String) -> Void) async throws {
-        let (known, files) = (try workspace.topology(), BackupDirectory(target))
+        let known = try workspace.topology()
+        let files = BackupDirectory(target)
         let probe = try NodeProbe(workspace, as: "backup")
         try files.prepare()
         let follower = try BackupFollower(
@@ -66,7 +70,8 @@ package final class BackupService: Sendable {
                     let problem = follower.problem.map { "the backup falls behind: \(refusal ?? $0.description)" }
                     let state = problem ?? (follower.ends == nil ? nil : "the backup in \(target) is current")
                     if let state, state != reported { report(state) }
-                    (reported, refusal) = (state ?? reported, nil)
+                    reported = state ?? reported
+                    refusal = nil
                     follower.tick()
                     group.addTask {
                         try await Task.sleep(for: .seconds(1))

@@ -15,7 +15,8 @@ package struct NodeProbe: Sendable {
     private let holder: String
 
     package init(_ workspace: Workspace, as holder: String = "operator") throws {
-        (certificates, self.holder) = (workspace.certificates, holder)
+        certificates = workspace.certificates
+        self.holder = holder
         cluster = try workspace.topology().cluster
         credentials = try Access.identity(holder, workspace).credentials
     }

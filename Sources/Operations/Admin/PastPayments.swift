@@ -20,7 +20,9 @@ extension SuanpanClient {
         into start: Collected, until isComplete: ((Collected) -> Bool)? = nil,
         _ collect: (inout Collected, [PaymentNotification]) -> Void
     ) async throws -> (collected: Collected, isExpired: Bool, cursor: FeedCursor) {
-        var (collected, isExpired, cursor) = (start, false, FeedCursor.now(of: topology))
+        var collected = start
+        var isExpired = false
+        var cursor = FeedCursor.now(of: topology)
         for shard in shards { cursor[shard] = .zero }
         if isComplete?(collected) == true { return (collected, isExpired, cursor) }
 
@@ -44,7 +46,8 @@ extension SuanpanClient {
             guard !shards.contains(batch.shard) || batch.cursor.epoch(of: batch.shard) == cursor.epoch(of: batch.shard)
             else { throw Failure(.unavailable, "the cluster was recovered from a loss meanwhile: repeat the command") }
             collect(&collected, batch.events)
-            (isExpired, cursor) = (isExpired || batch.mayHaveGaps, batch.cursor)
+            isExpired = isExpired || batch.mayHaveGaps
+            cursor = batch.cursor
             let isAtEnd = shards.allSatisfy { cursor[$0] >= ends[$0]! }
             guard let isComplete else { return isAtEnd }
             // The replica that has reported where its log ends may lag a little.

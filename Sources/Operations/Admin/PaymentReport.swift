@@ -136,9 +136,12 @@ extension PaymentReport: Encodable {
                 slot: decision.slot, window: decision.window, ledgerTime: decision.ledgerTime
             ).encode(to: encoder)
         case .refused(let code):
-            (fields["outcome"], fields["reason"]) = (isRepeated ? "unknown" : "notDecided", code.name)
+            fields["outcome"] = isRepeated ? "unknown" : "notDecided"
+            fields["reason"] = code.name
         case .unknown: fields["outcome"] = "unknown"
-        case .expired: (fields["outcome"], fields["reason"]) = ("unknown", "expired")
+        case .expired:
+            fields["outcome"] = "unknown"
+            fields["reason"] = "expired"
         }
         try fields.encode(to: encoder)
     }

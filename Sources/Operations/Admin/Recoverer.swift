@@ -28,7 +28,8 @@ package struct Recoverer: Sendable {
     /// - Parameter confirm: gets the plan before anything is changed. It throws an error to stop there.
     /// - Returns: what was done; `nil` = nothing was lost.
     package func run(confirm: (DisasterRecovery.Plan) async throws -> Void) async throws -> DisasterRecovery.Plan? {
-        let (probe, known) = (try NodeProbe(workspace), try workspace.topology())
+        let probe = try NodeProbe(workspace)
+        let known = try workspace.topology()
         let state = try workspace.state()
         let files = backup.map(BackupDirectory.init)
         if let backup { progress("verifying the backup in \(backup)") }

@@ -39,7 +39,8 @@ package struct Settler: Sendable {
         defer { client.close() }
         var agent = SettlementAgent(cluster: client.topology.cluster, shards: client.topology.shardCount)
         var deadline = ContinuousClock.now + timeout
-        var (hasComparedBooks, shown) = (false, CentralBank.Difference?.none)
+        var hasComparedBooks = false
+        var shown = CentralBank.Difference?.none
         var lastNote = ""
         func noteOnce(_ text: String) {
             if text != lastNote { note(text) }
@@ -53,7 +54,9 @@ package struct Settler: Sendable {
                 case .idle(let open):
                     if !hasComparedBooks { try await compareBooks(reader) }
                     guard follows else { return open }
-                    (deadline, hasComparedBooks, lastNote) = (.now + timeout, true, "")
+                    deadline = .now + timeout
+                    hasComparedBooks = true
+                    lastNote = ""
                     try await Task.sleep(for: .milliseconds(100))
                 case .waiting(let window, .fork):
                     let error = await failure(of: window, .fork, reader)
@@ -83,7 +86,8 @@ package struct Settler: Sendable {
                         noteOnce(request(toConfirm: difference) + "\nthis command then goes on by itself")
                         try await Task.sleep(for: .milliseconds(500))
                     }
-                    (shown, deadline) = (difference, .now + timeout)
+                    shown = difference
+                    deadline = .now + timeout
                 case .defaulted(let position):
                     let due = position.due > 0 ? "\(Money(position.due, currency: position.currency))" : "amounts"
                     note(
@@ -168,7 +172,8 @@ package struct Settler: Sendable {
             return try await agent.received(office.windows(.cutOff(window)))
         case .visit(let window):
             if admin.processes?.isCentralBankDown == true { return .waiting(window, .centralBank) }
-            let (old, calendar) = (agent, client.topology.calendar)
+            let old = agent
+            let calendar = client.topology.calendar
             let progress: SettlementAgent.Progress
             (agent, progress) = try await workspace.atCentralBank { bank in
                 var new = old

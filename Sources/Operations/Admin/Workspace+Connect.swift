@@ -34,7 +34,8 @@ extension Workspace {
         }
         var state = ClusterState(
             cluster: cluster.description, nodes: topology.nodes.map { .init($0) }, allowFaults: false, participants: 0)
-        (state.seeds, state.mapNumber) = (seeds, map.number)
+        state.seeds = seeds
+        state.mapNumber = map.number
         try FileStore.replace(stateFile, with: JSON.text(state), mode: 0o600)
         try FileStore.replace(topologyFile, with: TopologyFile.text(topology))
         KnownClusters.add(self, cluster)

@@ -76,7 +76,8 @@ package struct GatewayProcess: Sendable {
         _ = try Access.identity(Certificates.gatewayServer, workspace)
         let lock = try await GatewayLock(workspace, number: number)
         let ports = try ports()
-        let (location, inbox) = (store ?? file.store ?? workspace.messageDirectory, workspace.inbox(ofGateway: number))
+        let location = store ?? file.store ?? workspace.messageDirectory
+        let inbox = workspace.inbox(ofGateway: number)
         let exchange = file.exchange.map {
             let rates = RateFile(path: workspace.path($0.rates)) { log.write(.ratesKept, ["error": "\($0)"]) }
             return ExchangeSettings(participants: $0.participants, rates: rates, file: workspace.path($0.file))

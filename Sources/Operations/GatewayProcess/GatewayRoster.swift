@@ -16,13 +16,15 @@ struct GatewayRoster: Sendable {
     private var clients: [String: SuanpanClient] = [:]
 
     init(_ workspace: Workspace, _ topology: ClusterTopology) {
-        (self.workspace, self.topology) = (workspace, topology)
+        self.workspace = workspace
+        self.topology = topology
     }
 
     /// A client stays as long as its certificate names the same participants. It loads a renewed one by itself.
     mutating func members(of file: GatewayFile) throws -> [ParticipantID: Member] {
         var missing = Dictionary(uniqueKeysWithValues: file.participants.map { ($0.id, $0.standsIn) })
-        var (members, used) = ([ParticipantID: Member](), [String: SuanpanClient]())
+        var members = [ParticipantID: Member]()
+        var used = [String: SuanpanClient]()
         for name in workspace.certificates.gatewayClients where !missing.isEmpty {
             let identity = try Access.identity(name, workspace)
             let roles = identity.credentials.uris.compactMap { CertificateHolder(uri: $0, cluster: topology.cluster) }
@@ -56,7 +58,8 @@ struct GatewayRoster: Sendable {
         }
         publish()
         ready(address)
-        var (seen, read): ([Int], [Int]) = ([], [])
+        var seen: [Int] = []
+        var read: [Int] = []
         while true {
             try await Task.sleep(for: .milliseconds(100))
             let now = stamp
@@ -65,7 +68,8 @@ struct GatewayRoster: Sendable {
             guard now == seen, now != read else { continue }
             read = now
             do {
-                let (before, after) = (gateway.members, try members(of: GatewayFile(path: workspace.gatewayPath)))
+                let before = gateway.members
+                let after = try members(of: GatewayFile(path: workspace.gatewayPath))
                 func essence(_ member: Member) -> [AnyHashable] { [ObjectIdentifier(member.client), member.standsIn] }
                 guard after.mapValues(essence) != before.mapValues(essence) else { continue }
                 gateway.members = after

@@ -35,7 +35,8 @@ package enum Access {
 
     /// One certificate that names all these participants, like the certificate of a service bureau.
     package static func bureau(for participants: [ParticipantID], _ workspace: Workspace) throws -> ClientIdentity {
-        let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
+        let certificates = workspace.certificates
+        let cluster = try workspace.topology().cluster
         let issue = { @Sendable in try certificates.bureau(participants, cluster: cluster) }
         return ClientIdentity(credentials: try issue(), participants: participants, renew: issue)
     }

@@ -122,7 +122,8 @@ package struct Seed: Codable, Hashable, Sendable, CustomStringConvertible {
         guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[colon...].dropFirst()), port > 0 else {
             return nil
         }
-        (host, self.port) = (text[..<colon].filter { $0 != "[" && $0 != "]" }, port)
+        host = text[..<colon].filter { $0 != "[" && $0 != "]" }
+        self.port = port
         if host.isEmpty { return nil }
     }
 
@@ -141,6 +142,10 @@ package struct NewNode: Codable, Hashable, Sendable {
     package init(
         city: String? = nil, dataCentre: String? = nil, id: NodeID? = nil, address: String? = nil, port: UInt16? = nil
     ) {
-        (self.city, self.dataCentre, self.id, self.address, self.port) = (city, dataCentre, id, address, port)
+        self.city = city
+        self.dataCentre = dataCentre
+        self.id = id
+        self.address = address
+        self.port = port
     }
 }

@@ -15,7 +15,8 @@ package enum PortProbe {
         // The nodes set this option too. With it, a port is free although its last connection is still in TIME_WAIT.
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
         var target = sockaddr_in()
-        (target.sin_family, target.sin_port) = (sa_family_t(AF_INET), port.bigEndian)
+        target.sin_family = sa_family_t(AF_INET)
+        target.sin_port = port.bigEndian
         inet_pton(AF_INET, address, &target.sin_addr)
         // `bind` fails if another socket listens there. Do not call `listen`: a node that starts at the same moment
         // would find its port in use, and end.

@@ -8,7 +8,9 @@ import SuanpanFiles
 extension Workspace {
     /// Throws an error that names every node whose ports cannot be used.
     package func checkPorts(of nodes: [ClusterState.Node]) throws(Failure) {
-        var (errors, elsewhere, isTaken) = ([String](), [String](), false)
+        var errors = [String]()
+        var elsewhere = [String]()
+        var isTaken = false
         for node in nodes {
             for listener in node.listeners where !listener.address.contains(":") {
                 let problem = "node \(node.id) cannot listen on \(listener)"

@@ -44,7 +44,11 @@ extension Workspace {
         }
         try update { state in
             for node in topology.nodes {
-                state.update(node.id) { ($0.address, $0.port, $0.admin) = (node.address, node.port, node.adminPort) }
+                state.update(node.id) {
+                    $0.address = node.address
+                    $0.port = node.port
+                    $0.admin = node.adminPort
+                }
             }
         }
         try writeTargets(of: topology)

@@ -34,13 +34,20 @@ extension OutcomeRows {
         let currency = text()
         var record = Instruction.queryOrVoid(
             TransactionID(debtor: id(), instructing: id(), day: id(), sequence: number()))
-        (decision.outcomeCode, record.kindCode) = (outcome, kind)
+        decision.outcomeCode = outcome
+        record.kindCode = kind
         record.authorisedBy = AuthorisingSide(rawValue: UInt8(side))
         record.currency = CurrencyCode(letters: currency)?.number ?? UInt16(currency) ?? 0
-        (record.creditor, record.amount) = (id(), number())
-        (record.debtorAccount, record.creditorAccount) = (number(), number())
-        (record.merchant, record.reference, record.agreement) = (number(), number(), number())
-        (record.purpose, record.acceptBy, record.timeoutOrReason) = (number(), number(), number())
+        record.creditor = id()
+        record.amount = number()
+        record.debtorAccount = number()
+        record.creditorAccount = number()
+        record.merchant = number()
+        record.reference = number()
+        record.agreement = number()
+        record.purpose = number()
+        record.acceptBy = number()
+        record.timeoutOrReason = number()
         if record.act == .reject { record.timeoutOrReason = UInt16(outcome) }
         let digits = fields.popFirst() ?? []
         withUnsafeMutableBytes(of: &record.digest) { bytes in
@@ -51,17 +58,27 @@ extension OutcomeRows {
 
         let related = TransactionID(text()) ?? .none
         let own: (original: UInt64, maximum: UInt64, until: BusinessDay) = (number(), number(), id())
-        let (hold, amount, payee, provider): (UInt16, UInt64, UInt64, UInt64) = (number(), number(), number(), number())
+        let hold: UInt16 = number()
+        let amount: UInt64 = number()
+        let payee: UInt64 = number()
+        let provider: UInt64 = number()
         switch record.kind {
-        case .refund: (record.relatedID, record.agreement) = (related, own.original)
+        case .refund:
+            record.relatedID = related
+            record.agreement = own.original
         case .sign:
             record.relatedID.parties = own.maximum
             record.relatedID.dayAndSequence = UInt64(own.until.rawValue)
         case .note: record.relatedID = related
-        case .claim: (record.relatedID, record.purpose) = (related, hold)
+        case .claim:
+            record.relatedID = related
+            record.purpose = hold
         case .payout where related != .none:
-            (record.debtorAccount, record.reference) = (related.parties, related.dayAndSequence)
-        case .gatewayPayment where amount != 0: (record.merchant, record.reference) = (payee | provider << 32, amount)
+            record.debtorAccount = related.parties
+            record.reference = related.dayAndSequence
+        case .gatewayPayment where amount != 0:
+            record.merchant = payee | provider << 32
+            record.reference = amount
         default: break
         }
         return PaymentNotification(decision, record)

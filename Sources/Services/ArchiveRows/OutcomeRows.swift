@@ -34,8 +34,12 @@ package struct OutcomeRows {
         switch product {
         case .refund: plain.agreement = 0
         case .claim: plain.purpose = 0
-        case .sourceLeg: (plain.merchant, plain.reference) = (0, 0)
-        case .destinationLeg: (plain.debtorAccount, plain.reference) = (0, 0)
+        case .sourceLeg:
+            plain.merchant = 0
+            plain.reference = 0
+        case .destinationLeg:
+            plain.debtorAccount = 0
+            plain.reference = 0
         default: break
         }
         number(decision.window.rawValue)
@@ -127,7 +131,8 @@ package struct OutcomeRows {
     private mutating func number(_ value: some UnsignedInteger) {
         let signed = Int64(truncatingIfNeeded: value)
         if signed < 0 { put(UInt8(ascii: "-")) }
-        var (rest, first) = (signed.magnitude, end)
+        var rest = signed.magnitude
+        var first = end
         repeat {
             put(48 &+ UInt8(truncatingIfNeeded: rest % 10))
             rest /= 10
@@ -135,7 +140,8 @@ package struct OutcomeRows {
         var last = end - 1
         while first < last {
             (first.pointee, last.pointee) = (last.pointee, first.pointee)
-            (first, last) = (first + 1, last - 1)
+            first = first + 1
+            last = last - 1
         }
         skip(1)
     }

@@ -69,7 +69,10 @@ package struct CardAddress: Sendable, CustomStringConvertible {
     package let host: String
     package let port: Int
 
-    package init(host: String, port: Int) { (self.host, self.port) = (host, port) }
+    package init(host: String, port: Int) {
+        self.host = host
+        self.port = port
+    }
 
     package var description: String { "\(host):\(port)" }
 

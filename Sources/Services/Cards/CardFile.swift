@@ -22,7 +22,10 @@ package final class CardFile: CardBook {
     private let path: String
     private let database: SQLite
 
-    package init(path: String) throws { (self.path, database) = (path, try SQLite(path: path, setUp: Self.setUp)) }
+    package init(path: String) throws {
+        self.path = path
+        database = try SQLite(path: path, setUp: Self.setUp)
+    }
 
     /// Returns when the changes are on disk.
     package func transaction<Result>(_ body: () throws -> Result) throws -> Result {
@@ -129,7 +132,8 @@ package final class CardFile: CardBook {
             guard !reverses || row.record.refund == nil else {
                 throw StoreError("\(id) is a refund: only 'close' ends it")
             }
-            (row.state, row.due) = (reverses ? .reversing : .booked, .zero)
+            row.state = reverses ? .reversing : .booked
+            row.due = .zero
             try put(row)
         }
     }
@@ -138,7 +142,8 @@ package final class CardFile: CardBook {
 
     private func rows(_ clause: String, _ parameters: Value...) throws -> [CardRow] {
         try database.run("SELECT * FROM rows \(clause)", parameters).map { columns in
-            let (numbers, bytes) = (columns.map(\.integer), columns[3].bytes)
+            let numbers = columns.map(\.integer)
+            let bytes = columns[3].bytes
             let id = TransactionID(String(decoding: columns[10].bytes, as: UTF8.self)) ?? .none
             let record =
                 bytes.count == Instruction.size ? bytes.withUnsafeBytes { $0.loadUnaligned(as: Instruction.self) } : nil
@@ -151,7 +156,8 @@ package final class CardFile: CardBook {
             if numbers[7] > 0 {
                 row.billing = CardRow.Billing(amount: numbers[5], rate: numbers[6], currency: numbers[7])
             }
-            (row.refunded, row.due) = (numbers[8], MonotonicTime(numbers[9]))
+            row.refunded = numbers[8]
+            row.due = MonotonicTime(numbers[9])
             return row
         }
     }

@@ -65,7 +65,9 @@ package struct CardLink {
     /// - Parameter yearLimit: what one card may pay in a calendar year, in minor units.
     package init(network: ParticipantID, yearLimit: UInt64, book: any CardBook) throws {
         // Field 4 has twelve digits.
-        (self.network, self.yearLimit, self.book) = (network, min(yearLimit, 999_999_999_999), book)
+        self.network = network
+        self.yearLimit = min(yearLimit, 999_999_999_999)
+        self.book = book
         // The due times in the book come from an earlier process's monotonic clock, so all are reset.
         try book.makeDue()
     }
@@ -73,14 +75,21 @@ package struct CardLink {
     /// Takes the inputs, and does what is due. **No output may leave before the book's changes are on disk.** After an
     /// error, only a new link may use the book.
     package mutating func step(_ inputs: [Input], now: MonotonicTime, wall: WallTime) throws -> [Output] {
-        (self.now, self.wall, outputs) = (now, wall, [])
+        self.now = now
+        self.wall = wall
+        outputs = []
         for input in inputs {
             switch input {
             case .events(let lines): for line in lines { try take(line) }
             case .decision(let id, let decision): if let row = try book.row(id) { try conclude(row, decision) }
             case .lost(let id): if let row = try book.row(id) { try lose(row) }
-            case .connected: (heardAt, nextNetworkMessage, isSignedOn) = (now, now, false)
-            case .disconnected: (heardAt, isSignedOn) = (nil, false)
+            case .connected:
+                heardAt = now
+                nextNetworkMessage = now
+                isSignedOn = false
+            case .disconnected:
+                heardAt = nil
+                isSignedOn = false
             case .received(let bytes): try receive(bytes)
             }
         }
@@ -92,7 +101,8 @@ package struct CardLink {
     // MARK: - The ledger
 
     private mutating func take(_ line: PaymentNotification) throws {
-        let (record, outcome) = (line.payment, line.decision.outcome)
+        let record = line.payment
+        let outcome = line.decision.outcome
         let isCardPayment = record.id.debtor == network && record.id.instructing != network
         if var row = try book.row(record.id) {
             // A lost payment has come again. Its card is charged already, so the link responds at once.
@@ -146,10 +156,13 @@ package struct CardLink {
         case (.open, true), (.reversing, true), (.reversed, true):
             return try giveUp(row, "the ledger has accepted a payment that the link has declined")
         case (.booked, false): return try giveUp(row, "the ledger has rejected a payment that it had accepted")
-        case (.open, false): (row.state, row.due) = (.reversing, now)
+        case (.open, false):
+            row.state = .reversing
+            row.due = now
         default: return
         }
-        (deadlines[row.reference], verdicts[row.reference]) = (nil, nil)
+        deadlines[row.reference] = nil
+        verdicts[row.reference] = nil
         recalled.remove(row.reference)
         try book.put(row)
     }
@@ -165,7 +178,8 @@ package struct CardLink {
         // Without a billing, an operator has closed the row, and nobody knows whether the card is charged.
         if row.state == .booked, row.billing == nil { return try giveUp(row, "the ledger has lost this payment") }
         if row.state == .booked { verdicts[row.reference] = .accepted }
-        (row.state, row.due) = (.open, now)
+        row.state = .open
+        row.due = now
         recalled.insert(row.reference)
         try book.put(row)
         outputs.append(.log(.lost, ["id": "\(row.record.id)"]))
@@ -173,7 +187,9 @@ package struct CardLink {
 
     private mutating func giveUp(_ row: CardRow, _ reason: String) throws {
         var row = row
-        (row.state, deadlines[row.reference], verdicts[row.reference]) = (.unresolved, nil, nil)
+        row.state = .unresolved
+        deadlines[row.reference] = nil
+        verdicts[row.reference] = nil
         try book.put(row)
         outputs.append(.log(.unresolved, ["id": "\(row.record.id)", "reason": reason]))
     }
@@ -209,7 +225,8 @@ package struct CardLink {
             return try giveUp(row, "the link does not know the original of this refund")
         }
         if row.state == .open, original.state != .open, original.state != .unresolved {
-            let (paid, sum) = (original.record, original.refunded + row.record.amount)
+            let paid = original.record
+            let sum = original.refunded + row.record.amount
             guard original.state == .booked, var billing = original.billing, paid.creditor == row.record.id.debtor,
                 row.record.amount > 0, sum <= paid.amount
             else { return try giveUp(row, "this refund does not fit its original") }
@@ -218,7 +235,9 @@ package struct CardLink {
                 UInt64(UInt128(billing.amount) * UInt128(part) / UInt128(paid.amount))
             }
             billing.amount = share(sum) - share(original.refunded)
-            (row.state, row.billing, original.refunded) = (.refunding, billing, sum)
+            row.state = .refunding
+            row.billing = billing
+            original.refunded = sum
             try book.put(original)
         }
         if row.state == .refunding, isSignedOn { outputs.append(.send(row.message(.refund, payment: original))) }
@@ -229,14 +248,16 @@ package struct CardLink {
         guard let heardAt else { return }
         if now - heardAt >= Self.echoInterval * 2 { return disconnect() }
         guard now >= nextNetworkMessage, !isSignedOn || now - heardAt >= Self.echoInterval else { return }
-        (nextNetworkMessage, networkTrace) = (now + .seconds(1), networkTrace % 999_999 + 1)
+        nextNetworkMessage = now + .seconds(1)
+        networkTrace = networkTrace % 999_999 + 1
         var message = CardMessage(.network, [.transmitted: wall.cardText, .networkCode: isSignedOn ? "301" : "001"])
         message.set(.trace, networkTrace)
         outputs.append(.send(message))
     }
 
     private mutating func disconnect() {
-        (heardAt, isSignedOn) = (nil, false)
+        heardAt = nil
+        isSignedOn = false
         outputs.append(.disconnect)
     }
 
@@ -273,7 +294,8 @@ package struct CardLink {
         guard let deadline = deadlines[row.reference], now < deadline else {
             return refuse("the 0210 is late or repeated", row)
         }
-        var (row, code) = (row, response[.responseCode] ?? "")
+        var row = row
+        var code = response[.responseCode] ?? ""
         if code == "00" {
             if response.number(.amount) == row.record.amount, response.number(.currency) == UInt64(row.record.currency),
                 let amount = response.number(.billingAmount), let rate = response.number(.billingRate),

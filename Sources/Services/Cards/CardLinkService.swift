@@ -22,7 +22,9 @@ package final class CardLinkService: Sendable {
         ///   - name: what the issuer's certificate must name.
         ///   - credentials: reads the link's own files.
         package init(address: CardAddress, name: String, credentials: @escaping @Sendable () throws -> TLSCredentials) {
-            (self.address, self.name, self.credentials) = (address, name, credentials)
+            self.address = address
+            self.name = name
+            self.credentials = credentials
         }
     }
 
@@ -30,7 +32,10 @@ package final class CardLinkService: Sendable {
         let file: CardFile
         var link: CardLink
 
-        init(file: CardFile, link: CardLink) { (self.file, self.link) = (file, link) }
+        init(file: CardFile, link: CardLink) {
+            self.file = file
+            self.link = link
+        }
     }
 
     private struct State {
@@ -54,7 +59,10 @@ package final class CardLinkService: Sendable {
     package init(
         network: ParticipantID, yearLimit: UInt64, path: String, client: SuanpanClient, issuer: Issuer, log: Logger
     ) throws {
-        (self.network, self.client, self.issuer, self.log) = (network, client, issuer, log)
+        self.network = network
+        self.client = client
+        self.issuer = issuer
+        self.log = log
         let file = try CardFile(path: path)
         guard try file.cursor()?.cluster ?? client.topology.cluster == client.topology.cluster else {
             throw StoreError("\(path) belongs to another cluster")
@@ -118,7 +126,8 @@ package final class CardLinkService: Sendable {
             state.status.isSignedOn = isSignedOn
             return state.channel
         }
-        var (messages, responses) = ([[UInt8]](), [Instruction]())
+        var messages = [[UInt8]]()
+        var responses = [Instruction]()
         for output in outputs {
             switch output {
             case .send(let message): if let bytes = try? message.encoded() { messages.append(bytes) }
@@ -163,7 +172,8 @@ package final class CardLinkService: Sendable {
 
     private func follow() async throws {
         let saved = try await disk.run { try $0.file.cursor() }
-        var (cursor, savedAt) = (saved ?? .start(of: client.topology), ContinuousClock.now)
+        var cursor = saved ?? .start(of: client.topology)
+        var savedAt = ContinuousClock.now
         var last = cursor
         while true {
             do {
@@ -181,7 +191,8 @@ package final class CardLinkService: Sendable {
                     cursor = batch.cursor
                     // Other participants move the cursor too. That is not worth a sync each time.
                     guard !batch.events.isEmpty || cursor != last && savedAt + .seconds(10) < .now else { continue }
-                    (last, savedAt) = (cursor, .now)
+                    last = cursor
+                    savedAt = .now
                     put([.events(batch.events)], cursor: cursor)
                     while waitingInputs > 256 { try await Task.sleep(for: .milliseconds(5)) }
                 }

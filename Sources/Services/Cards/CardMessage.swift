@@ -71,7 +71,10 @@ package struct CardMessage: Hashable, Sendable {
     package var kind: Kind
     package var fields: [Field: String]
 
-    package init(_ kind: Kind, _ fields: [Field: String] = [:]) { (self.kind, self.fields) = (kind, fields) }
+    package init(_ kind: Kind, _ fields: [Field: String] = [:]) {
+        self.kind = kind
+        self.fields = fields
+    }
 
     package subscript(field: Field) -> String? {
         get { fields[field] }
@@ -91,9 +94,11 @@ package struct CardMessage: Hashable, Sendable {
     }
 
     package func encoded() throws(FormatError) -> [UInt8] {
-        var (bitmaps, body) = ([UInt64](repeating: 0, count: 2), "")
+        var bitmaps = [UInt64](repeating: 0, count: 2)
+        var body = ""
         for (field, value) in fields.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
-            let (format, bit) = (field.format, field.rawValue - 1)
+            let format = field.format
+            let bit = field.rawValue - 1
             guard format.allows(value.utf8) else { throw FormatError(description: "field \(bit + 1) is malformed") }
             bitmaps[bit / 64] |= 1 << (63 - bit % 64)
             body += (format.prefix == 0 ? "" : value.utf8.count.zeroPadded(format.prefix)) + value

@@ -43,7 +43,8 @@ package struct CardRow: Hashable, Sendable {
     ///
     /// - Parameter payment: the row of the 0200, which is this one unless it is a refund.
     func message(_ kind: CardMessage.Kind, payment: CardRow) -> CardMessage {
-        let (paid, acquirer) = (payment.record, payment.record.id.instructing.rawValue)
+        let paid = payment.record
+        let acquirer = payment.record.id.instructing.rawValue
         var message = CardMessage(kind)
         message[.processingCode] = kind == .refund ? "200000" : "000000"
         message[.transmitted] = time.cardText

@@ -74,7 +74,10 @@ final class FXProvider: Sendable {
             }
             currencies[id] = position.currency
         }
-        (self.gateway, worker, rates, self.currencies) = (gateway, claimed, settings.rates, currencies)
+        self.gateway = gateway
+        worker = claimed
+        rates = settings.rates
+        self.currencies = currencies
     }
 
     private func serve() async throws {
@@ -85,7 +88,8 @@ final class FXProvider: Sendable {
     private func work() async throws {
         try await withThrowingDiscardingTaskGroup { group in
             for participant in currencies.keys { group.addTask { try await self.follow(participant) } }
-            var (lookedAt, savedAt) = (ContinuousClock.now - .seconds(1), ContinuousClock.now)
+            var lookedAt = ContinuousClock.now - .seconds(1)
+            var savedAt = ContinuousClock.now
             // Each shard sends a batch every second. So this loop needs no timer for the steps that become due.
             for await _ in arrivals.stream {
                 let isLook = lookedAt.duration(to: .now) >= .seconds(1)
@@ -136,15 +140,18 @@ final class FXProvider: Sendable {
             }
             return client
         }
-        let (own, now) = (try client(participant), Clocks.wall())
-        let (topology, shards) = (own.topology, own.clearingShards)
+        let own = try client(participant)
+        let now = Clocks.wall()
+        let topology = own.topology
+        let shards = own.clearingShards
         var cursors = try await worker.run { [currencies] file in
             try currencies.keys.reduce(into: [ParticipantID: FeedCursor]()) {
                 $0[$1] = try file.cursor(of: $1).flatMap(FeedCursor.init) ?? .start(of: topology)
             }
         }
         // The exchanges are of the newest epoch of any cursor. A participant that is new here has an older one.
-        var (lost, asked) = ([Fork](), [[UInt16]: Fork]())
+        var lost = [Fork]()
+        var asked = [[UInt16]: Fork]()
         for shard in shards {
             let newest = cursors.values.map { $0.epoch(of: shard) }.max() ?? .zero
             let present = try await own.report(of: shard, window: .zero).epoch
@@ -180,7 +187,8 @@ final class FXProvider: Sendable {
 
     private func commit(savesCursors: Bool, prunes: Bool) async throws -> [ExchangeBook.Step] {
         let input = input.withLock { exchange(&$0, with: Input(cursors: $0.cursors, day: $0.day)) }
-        let (now, today) = (Clocks.wall(), gateway.today)
+        let now = Clocks.wall()
+        let today = gateway.today
         return try await worker.run { [currencies, rates] file in
             try file.change {
                 let book = ExchangeBook(file, currencies: currencies, rates: rates.table(at: now), at: now)

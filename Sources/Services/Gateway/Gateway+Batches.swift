@@ -20,7 +20,8 @@ extension Gateway {
             let amount: String
 
             init(_ views: [PaymentView]) {
-                (count, amount) = (views.count, String(views.reduce(0) { $0 + $1.record.amount }))
+                count = views.count
+                amount = String(views.reduce(0) { $0 + $1.record.amount })
             }
         }
 
@@ -33,7 +34,9 @@ extension Gateway {
         var needsTotal: Bool?
 
         init(_ batch: Batch, _ views: [PaymentView], warnings: [FileError]) {
-            (currency, all, open) = (batch.currency.letters, Total(views), Total(views.filter { !$0.isFinal }))
+            currency = batch.currency.letters
+            all = Total(views)
+            open = Total(views.filter { !$0.isFinal })
             accepted = Total(views.filter { $0.status == .accepted })
             rejected = Total(views.filter { $0.status == .rejected })
             self.warnings = warnings.map(Problem.Field.init)
@@ -46,7 +49,8 @@ extension Gateway {
         let isPreview = try call.choice("preview", of: ["false", "true"]) == "true"
         let format = try call.choice("format", of: ["csv", "rejected", "json"])
         let confirmed = try call.number("confirm", in: 0...Batch.maximumRows) ?? 0
-        let (wait, parties) = (try call.wait(), call.parties)
+        let wait = try call.wait()
+        let parties = call.parties
         try uploading.withLock {
             guard $0.isDisjoint(with: parties) else {
                 throw Problem(.tooManyRequests, "another batch of yours is running: upload this one after it")
@@ -96,8 +100,10 @@ extension Gateway {
         // Rows are paid. So nothing may throw now, not even in a task that the gateway's stop has cancelled.
         var summary = BatchSummary(batch, views, warnings: review.repeats)
         let status: HTTPResponseStatus = summary.open.count == 0 ? .ok : .accepted
-        let (file, rejected) = (batch.file(of: views, problems: problems), batch.rejectedFile(of: views))
-        (summary.file, summary.rejectedFile) = (file, rejected)
+        let file = batch.file(of: views, problems: problems)
+        let rejected = batch.rejectedFile(of: views)
+        summary.file = file
+        summary.rejectedFile = rejected
         if format == "json" { return HTTPResponse(json: summary, status: status) }
         return HTTPResponse(format == "csv" ? file : rejected, type: "text/csv; charset=utf-8", status: status)
     }

@@ -14,8 +14,10 @@ extension Gateway {
         init(_ participant: ParticipantID, _ profile: ParticipantProfile?) {
             func text(_ field: String?) -> String? { field == "" ? nil : field }
             self.participant = participant
-            (name, bic) = (profile?.name, text(profile?.bic))
-            (clearingSystem, memberId) = (text(profile?.clearingSystem), text(profile?.memberID))
+            name = profile?.name
+            bic = text(profile?.bic)
+            clearingSystem = text(profile?.clearingSystem)
+            memberId = text(profile?.memberID)
         }
     }
 
@@ -25,7 +27,8 @@ extension Gateway {
             let day: String
             let participants: [Profile]
         }
-        var (day, participants) = (today, [Profile]())
+        var day = today
+        var participants = [Profile]()
         for participant in call.parties {
             var profile = Profile(participant, try await reader.profile(of: participant))
             let position = try await call.member(participant).client.position(of: participant)

@@ -69,7 +69,8 @@ package struct Event: Sendable, Encodable {
     /// The event that takes this one back.
     package var lost: Event {
         var event = self
-        (event.type, event.was) = (.lost, type)
+        event.type = .lost
+        event.was = type
         event.payment.decision = nil
         return event
     }
@@ -84,7 +85,8 @@ extension Gateway {
     /// `GET /v1/events`
     func events(_ call: Call) async throws -> HTTPResponse {
         let participant = try call.participant(call.query("participant"))
-        let (wait, last) = (try call.wait(default: 0), try call.number("last", in: 0...1_000))
+        let wait = try call.wait(default: 0)
+        let last = try call.number("last", in: 0...1_000)
         let format = try call.choice("format", of: ["json", "iso20022"])
         var cursor: EventCursor?
         if let text = call.query("after") {

@@ -52,7 +52,8 @@ extension Gateway {
 
     /// What the gateway itself responds to these requests to its members. The members respond to the others.
     func responses(to requests: [PaymentNotification]) async -> [Instruction] {
-        let (members, views) = (members, try? await views(of: requests))
+        let members = members
+        let views = try? await views(of: requests)
         return requests.indices.compactMap { at in
             let request = requests[at].payment
             // The FX provider responds for its participants. It needs no message.

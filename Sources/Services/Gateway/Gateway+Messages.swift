@@ -9,8 +9,10 @@ import SuanpanHTTP
 extension Gateway {
     /// `PUT /v1/messages/{id}/{digest}`
     func putMessage(_ call: Call) async throws -> HTTPResponse {
-        let (id, digest) = (try call.id(), try call.digest())
-        let (sender, bytes) = (id.transaction.instructing, Array(call.request.body.readableBytesView))
+        let id = try call.id()
+        let digest = try call.digest()
+        let sender = id.transaction.instructing
+        let bytes = Array(call.request.body.readableBytesView)
         guard call.caller.mayInstruct(sender) else {
             throw Problem(.forbidden, "your certificate does not name participant \(sender)")
         }
@@ -37,7 +39,8 @@ extension Gateway {
 
     /// `GET /v1/messages/{id}/{digest}`
     func getMessage(_ call: Call) async throws -> HTTPResponse {
-        let (id, digest) = (try call.id(), try call.digest())
+        let id = try call.id()
+        let digest = try call.digest()
         let payment = try await payment(id, seenBy: call.caller.participants, with: call.members.values.map(\.client))
         // A destination leg has no message of its own, and that of its source leg has the payer's account and price.
         guard payment.message != nil, payment.record.messageDigest == digest,

@@ -7,7 +7,8 @@ import SuanpanProducts
 extension Gateway {
     /// `PUT /v1/payments/{id}`
     func pay(_ call: Call) async throws -> HTTPResponse {
-        let (id, wait) = (try call.id(), try call.wait())
+        let id = try call.id()
+        let wait = try call.wait()
         let client = try call.member(id.transaction.instructing).client
         let order = try call.body(PaymentOrder.self)
         let submission =
@@ -18,14 +19,16 @@ extension Gateway {
 
     /// `PUT /v1/agreements/{id}`
     func sign(_ call: Call) async throws -> HTTPResponse {
-        let (id, wait) = (try call.id(), try call.wait())
+        let id = try call.id()
+        let wait = try call.wait()
         let client = try call.member(id.transaction.instructing).client
         return try await respond(to: call.body(AgreementOrder.self).submission(id, key: key), with: client, wait: wait)
     }
 
     /// `PUT /v1/refunds/{id}`
     func refund(_ call: Call) async throws -> HTTPResponse {
-        let (id, wait) = (try call.id(), try call.wait())
+        let id = try call.id()
+        let wait = try call.wait()
         let payee = id.transaction.instructing
         let client = try call.member(payee).client
         guard id.transaction.debtor == payee else {
@@ -109,7 +112,8 @@ extension Gateway {
 
     /// `PUT /v1/payments/{id}/authorisation`
     func authorise(_ call: Call) async throws -> HTTPResponse {
-        let (response, wait) = (try call.body(AuthorisationResponse.self), try call.wait())
+        let response = try call.body(AuthorisationResponse.self)
+        let wait = try call.wait()
         return try await HTTPResponse(respond(response, to: payment(of: call), of: call, wait: wait))
     }
 
@@ -137,8 +141,10 @@ extension Gateway {
 
     /// `PUT /v1/payments/{id}/cancellation`
     func cancel(_ call: Call) async throws -> HTTPResponse {
-        let (id, wait) = (try call.id(), try call.wait())
-        let (sender, debtor) = (id.transaction.instructing, id.transaction.debtor)
+        let id = try call.id()
+        let wait = try call.wait()
+        let sender = id.transaction.instructing
+        let debtor = id.transaction.debtor
         if call.parties.contains(sender) {
             return try await HTTPResponse(void(id, with: call.member(sender).client, wait: wait))
         }

@@ -24,11 +24,13 @@ extension Gateway {
             let merchant, name, city, amount, currency, price, fee, priceCurrency, expires: String
             let bill: String?
         }
-        let (wallet, request) = (try call.participant(call.query("participant")), try call.body(Request.self))
+        let wallet = try call.participant(call.query("participant"))
+        let request = try call.body(Request.self)
         let code = try Self.code(request.code)
         let amount = try await refusing { try code.amount(entered: request.amount) }
         let shop = try await refusing { try await reader.payee(code.merchant) }
-        let (currency, now) = (try await call.member(wallet).client.position(of: wallet).currency, Clocks.wall())
+        let currency = try await call.member(wallet).client.position(of: wallet).currency
+        let now = Clocks.wall()
         let quote = try Self.quote(amount, from: currency, to: code.currency.number, rates(at: now), at: now)
         return HTTPResponse(
             json: Offer(
@@ -40,12 +42,15 @@ extension Gateway {
 
     /// `PUT /v1/exchanges/{id}`
     func payExchange(_ call: Call) async throws -> HTTPResponse {
-        let (id, wait) = (try call.id(), try call.wait())
-        let (client, end) = (try call.member(id.transaction.instructing).client, ContinuousClock.now + wait)
+        let id = try call.id()
+        let wait = try call.wait()
+        let client = try call.member(id.transaction.instructing).client
+        let end = ContinuousClock.now + wait
         let order = try call.body(WalletOrder.self)
         let code = try Self.code(order.code)
         _ = try await refusing { try code.amount(entered: order.amount) }
-        let (from, to) = (order.priceCurrency.number, code.currency.number)
+        let from = order.priceCurrency.number
+        let to = code.currency.number
         guard let source = try await provider(of: from), let destination = try await provider(of: to) else {
             throw Problem(QuoteError.noRate(from: from, to: to))
         }

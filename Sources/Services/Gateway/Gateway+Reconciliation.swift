@@ -9,7 +9,8 @@ import SuanpanText
 extension Gateway {
     /// `POST /v1/statements/{participant}/{window}/reconciliation`
     func reconcile(_ call: Call) async throws -> HTTPResponse {
-        let (participant, window) = (try call.participant(call.parameters[0]), try call.window())
+        let participant = try call.participant(call.parameters[0])
+        let window = try call.window()
         let isPartial = try call.choice("partial", of: ["false", "true"]) == "true"
         let statement = try await statement(of: participant, window: window)
         do {

@@ -72,7 +72,8 @@ struct BookedLines: Sendable {
 
     /// Adds a line to the sums, and returns whether it moves the participant's funds.
     private mutating func book(_ line: PaymentNotification) -> Bool {
-        let (record, participant) = (line.payment, sums.payments.participant)
+        let record = line.payment
+        let participant = sums.payments.participant
         guard line.decision.outcome == .accepted, record.amount > 0,
             record.id.debtor == participant || record.creditor == participant
         else { return false }

@@ -14,7 +14,9 @@ extension Gateway {
     ///
     /// - Returns: one result for each submission. A problem says that this call has not sent or changed anything.
     func submit(_ submissions: [Submission], wait: Duration) async -> [Result<PaymentView, Problem>] {
-        let (end, days, members) = (ContinuousClock.now + wait, messageDays, members)
+        let end = ContinuousClock.now + wait
+        let days = messageDays
+        let members = members
         // A record is sent only after its message is stored. So these default results remain for payments of days for
         // which the store takes no messages.
         var results: [Result<PaymentView, Problem>] = submissions.map {

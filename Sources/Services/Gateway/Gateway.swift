@@ -32,7 +32,9 @@ package struct ExchangeSettings: Sendable {
     let file: String
 
     package init(participants: [ParticipantID], rates: RateFile, file: String) {
-        (self.participants, self.rates, self.file) = (participants, rates, file)
+        self.participants = participants
+        self.rates = rates
+        self.file = file
     }
 }
 
@@ -111,7 +113,8 @@ package final class Gateway: Sendable {
             }
         }
         var rows = keys.isEmpty ? [] : try await messages.get(keys)[...]
-        var (views, shops) = ([PaymentView](), [MerchantID: Merchant]())
+        var views = [PaymentView]()
+        var shops = [MerchantID: Merchant]()
         for line in lines {
             let bytes = line.payment.messageDigest == nil ? nil : rows.removeFirst()
             var message = bytes.flatMap { Message(bytes: $0, of: line.payment, key: key, providers: providers) }

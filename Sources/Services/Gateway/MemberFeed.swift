@@ -172,7 +172,10 @@ final class MemberFeed: Sendable {
             if goal.map(\.epoch) != reached.epochs {
                 goal = []
             } else if zip(reached.oldest, goal.map(\.next)).allSatisfy(>=) {
-                state.withLock { ($0.currentAt, $0.errors["inbox"]) = (goal.map(\.heardAt).min() ?? .now, nil) }
+                state.withLock {
+                    $0.currentAt = goal.map(\.heardAt).min() ?? .now
+                    $0.errors["inbox"] = nil
+                }
                 goal = []
             }
             try await Task.sleep(for: .milliseconds(250))

@@ -119,7 +119,9 @@ extension CheckedStatement {
 
     private func fields(of event: Event) -> [String] {
         let view = event.payment
-        let (record, details, time) = (view.record, view.details, view.decision?.ledgerTime ?? .zero)
+        let record = view.record
+        let details = view.details
+        let time = view.decision?.ledgerTime ?? .zero
         let isDebtor = record.id.debtor == participant
         let (own, other) = isDebtor ? (details.debtor, details.creditor) : (details.creditor, details.debtor)
         let counterparty = isDebtor ? record.creditor : record.id.debtor
@@ -145,7 +147,8 @@ extension CheckedStatement {
     }
 
     fileprivate func camt053(_ agents: AgentDirectory, _ topology: ClusterTopology) -> StatementWriter.Format {
-        let (calendar, now) = (topology.calendar, Clocks.wall())
+        let calendar = topology.calendar
+        let now = Clocks.wall()
         let times = sums.times ?? now...now
         let days = calendar.day(at: times.lowerBound)...calendar.day(at: times.upperBound)
         func total(isCredit: Bool) -> StatementFrame.Total {

@@ -29,7 +29,8 @@ extension Batch {
 
     /// The date is a plain number, since a spreadsheet saves other dates in its own form.
     private func fields(_ row: Row, attempt: Int) -> [String] {
-        let (record, message) = (row.submission.record, row.submission.message)
+        let record = row.submission.record
+        let message = row.submission.message
         let text = Self.protected
         return [
             row.id.day.compactText, text(row.reference), "\(record.creditor)", text(message.creditor?.account),

@@ -40,7 +40,9 @@ package struct Batch: Sendable {
         _ bytes: [UInt8], debtor: ParticipantID, currency: CurrencyCode, key: AccountKey,
         creditor: (String) -> ParticipantID?
     ) throws {
-        (self.debtor, self.currency, self.key) = (debtor, currency, key)
+        self.debtor = debtor
+        self.currency = currency
+        self.key = key
         do {
             try bytes.withUnsafeBytes { try CSVLines.read($0) { try read(&$0, creditor) } }
         } catch let mistake as FileError {
@@ -122,7 +124,8 @@ package struct Batch: Sendable {
             if let first = firstLines[reference] ?? firstLines[id.reference] {
                 cells.refuse("reference", "line \(first) has this reference too: give each payment its own")
             } else {
-                (firstLines[reference], firstLines[id.reference]) = (line, line)
+                firstLines[reference] = line
+                firstLines[id.reference] = line
             }
         }
         let form = "the id, BIC or member id (CNAPS:102100099996) of one other participant"

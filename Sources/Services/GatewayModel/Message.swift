@@ -121,8 +121,11 @@ package struct Message: Hashable, Sendable {
                 let currency = CurrencyCode(number: record.currency)
             else { return nil }
             // The provider pays this leg, so the payer's account and the price are not its facts.
-            (message.id, message.amount, message.currency) = (PaymentID(record.id), record.amount, currency)
-            (message.debtor, message.iso20022) = (Party(name: message.debtor?.name), nil)
+            message.id = PaymentID(record.id)
+            message.amount = record.amount
+            message.currency = currency
+            message.debtor = Party(name: message.debtor?.name)
+            message.iso20022 = nil
         }
         // The legs of an exchange have other fields in place of merchant and reference.
         let delivered = source == nil ? record.order?.amount : record.amount

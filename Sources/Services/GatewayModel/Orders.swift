@@ -46,7 +46,8 @@ package struct PaymentOrder: Sendable {
     package func submission(
         _ id: PaymentID, completing record: Instruction, bill: String? = nil, key: AccountKey
     ) throws -> Submission {
-        let (payer, sender) = (id.transaction.debtor, id.transaction.instructing)
+        let payer = id.transaction.debtor
+        let sender = id.transaction.instructing
         let customer = try id.customer(debtor)
         guard resumes?.transaction.instructing ?? sender == sender, resumes?.transaction != id.transaction else {
             throw Problem(pointer: "#/resumes", "give the id of another payment that \(sender) has instructed")
@@ -57,7 +58,8 @@ package struct PaymentOrder: Sendable {
         record.requestAuthorisation(by: side, timeout: authorisationTimeout)
         var message = Message(
             id: id, amount: amount, currency: currency, debtor: customer, creditor: creditor, text: text)
-        (message.resumes, message.bill) = (resumes, bill)
+        message.resumes = resumes
+        message.bill = bill
         return try Submission(record, message, key: key)
     }
 }

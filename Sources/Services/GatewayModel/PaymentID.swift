@@ -24,10 +24,12 @@ package struct PaymentID: Hashable, Sendable, CustomStringConvertible {
         else { return nil }
         let sequence: UInt64
         if let number = UInt64(reference), number < 1 << 47, String(number) == reference {
-            (sequence, check) = (number, nil)
+            sequence = number
+            check = nil
         } else {
             let digest = Digest(of: bytes)
-            (sequence, check) = (digest.word(0) >> 17, digest.word(1))
+            sequence = digest.word(0) >> 17
+            check = digest.word(1)
         }
         transaction = TransactionID(debtor: debtor, instructing: instructing, day: day, sequence: sequence)
         self.reference = reference

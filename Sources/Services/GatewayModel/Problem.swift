@@ -46,7 +46,10 @@ package struct Problem: Error, Sendable, CustomStringConvertible {
         package var detail: String
 
         package init(_ error: FileError) {
-            (line, column, field, detail) = (error.line, error.column, error.field, error.reason)
+            line = error.line
+            column = error.column
+            field = error.field
+            detail = error.reason
         }
 
         package init(pointer: String? = nil, parameter: String? = nil, detail: String) {

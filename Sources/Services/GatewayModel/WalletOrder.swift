@@ -9,7 +9,9 @@ package struct Destination: Hashable, Sendable, Encodable, RequestBody {
     package var merchantID: MerchantID? { merchant.flatMap { UInt64($0) }.map { MerchantID($0) } }
 
     init(amount: UInt64, currency: CurrencyCode, merchant: MerchantID) {
-        (self.amount, self.currency, self.merchant) = ("\(amount)", currency.letters, "\(merchant)")
+        self.amount = "\(amount)"
+        self.currency = currency.letters
+        self.merchant = "\(merchant)"
     }
 
     package init(_ fields: inout Fields) {
@@ -32,7 +34,8 @@ package struct WalletOrder: Sendable, RequestBody {
     package init(_ fields: inout Fields) {
         fields.require("code", "amount", "price", "priceCurrency")
         code = fields.value("code", "the text of a merchant's QR code") { (text: String) in text } ?? ""
-        (amount, price) = (fields.amount("amount") ?? 0, fields.amount("price") ?? 0)
+        amount = fields.amount("amount") ?? 0
+        price = fields.amount("price") ?? 0
         priceCurrency = fields.currency("priceCurrency") ?? .placeholder
         debtor = fields.object("debtor")
         text = fields.text("text", .remittance)
@@ -53,10 +56,12 @@ package struct WalletOrder: Sendable, RequestBody {
             id.transaction, paying: price, currency: priceCurrency.number, to: provider.source,
             for: ExchangeOrder(amount: amount, payee: shop.acquirer, provider: provider.destination),
             timeout: .seconds(10))
-        (record.creditorAccount, record.purpose) = (shop.account, shop.category)
+        record.creditorAccount = shop.account
+        record.purpose = shop.category
         var message = Message(
             id: id, amount: price, currency: priceCurrency, debtor: try id.customer(debtor), text: text)
-        (message.bill, message.destination) = (bill, Destination(amount: amount, currency: currency, merchant: shop.id))
+        message.bill = bill
+        message.destination = Destination(amount: amount, currency: currency, merchant: shop.id)
         return try Submission(record, message, key: key)
     }
 }
@@ -73,7 +78,9 @@ package struct ExchangeView: Sendable, Encodable {
     /// - Parameter destination: the status of the destination leg.
     package init(_ source: PaymentView, destination: PaymentView.Status) {
         let isPaid = source.status == .accepted
-        (id, sourceLeg, status) = (source.id, source, isPaid ? destination : source.status)
+        id = source.id
+        sourceLeg = source
+        status = isPaid ? destination : source.status
         destinationLeg =
             isPaid ? source.record.order.map { PaymentID(source.record.id.destinationLeg(by: $0.provider)) } : nil
         reason =

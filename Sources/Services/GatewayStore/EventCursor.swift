@@ -17,7 +17,8 @@ package struct EventCursor: Hashable, Sendable, CustomStringConvertible {
 
         /// - Parameter line: `nil` = before all events.
         mutating func move(to line: PaymentNotification?) {
-            (position, time) = (line?.position ?? 0, line?.decision.ledgerTime.rawValue ?? 0)
+            position = line?.position ?? 0
+            time = line?.decision.ledgerTime.rawValue ?? 0
         }
     }
 
@@ -67,7 +68,8 @@ extension PaymentNotification {
 
     /// The participants to whom a node sends this line, with all filters (docs/reference/protocol.md, "Subscriptions").
     var recipients: Set<ParticipantID> {
-        let (debtor, instructing) = (payment.id.debtor, payment.id.instructing)
+        let debtor = payment.id.debtor
+        let instructing = payment.id.instructing
         switch decision.outcome {
         case .accepted: return [debtor, payment.creditor, instructing]
         case .reserved: return [debtor, payment.authoriser ?? debtor]

@@ -28,8 +28,13 @@ package final class Inbox: Sendable {
             lines: [PaymentNotification],
             gapsThrough: BusinessDay?, epoch: Epoch = .zero
         ) {
-            (self.participants, self.shard, self.lines, self.gapsThrough) = (participants, shard, lines, gapsThrough)
-            (self.epoch, since, until) = (epoch, ordinals.lowerBound, ordinals.upperBound)
+            self.participants = participants
+            self.shard = shard
+            self.lines = lines
+            self.gapsThrough = gapsThrough
+            self.epoch = epoch
+            since = ordinals.lowerBound
+            until = ordinals.upperBound
         }
     }
 
@@ -114,7 +119,10 @@ package final class Inbox: Sendable {
 
     @Sendable private func write(to holder: Holder) {
         let batches = shared.withLock { shared in
-            defer { (shared.waiting, shared.waitingLines) = ([], 0) }
+            defer {
+                shared.waiting = []
+                shared.waitingLines = 0
+            }
             return shared.waiting
         }
         if let concerned = try? use(holder, { try $0.add(batches) }) { wake(concerned) }
@@ -172,7 +180,8 @@ package final class Inbox: Sendable {
             timer.cancel()
             shared.withLock { $0.polls[participant]?[number] = nil }
         }
-        var (wakeUps, mayWait) = (news.makeAsyncIterator(), wait > .zero)
+        var wakeUps = news.makeAsyncIterator()
+        var mayWait = wait > .zero
         while true {
             let page = try await run { try $0.page(of: participant, after: cursor, limit: limit) }
             if let (shard, old) = page.needsFork {
@@ -317,6 +326,9 @@ package final class Inbox: Sendable {
 
     private func close(_ holder: Holder, after error: any Error) {
         holder.file = nil
-        shared.withLock { ($0.generation, $0.error) = ($0.generation + 1, error) }
+        shared.withLock {
+            $0.generation = $0.generation + 1
+            $0.error = error
+        }
     }
 }

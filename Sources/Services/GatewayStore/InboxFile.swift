@@ -90,7 +90,9 @@ final class InboxFile {
         var concerned: Set<ParticipantID> = []
         try database.transaction {
             for batch in batches {
-                let (at, since, until) = (Int(batch.shard.rawValue) - 1, batch.since.rawValue, batch.until.rawValue)
+                let at = Int(batch.shard.rawValue) - 1
+                let since = batch.since.rawValue
+                let until = batch.until.rawValue
                 let continued = batch.participants.filter {
                     let known = progress[at][$0] ?? Progress()
                     return known.epoch == batch.epoch && (since..<until).contains(known.next)
@@ -140,7 +142,8 @@ final class InboxFile {
 
     /// Takes a participant from an older epoch into that of the fork. Its events beyond the fork are lost.
     func enter(_ fork: Fork, from old: Epoch, for participant: ParticipantID) throws {
-        let (at, who) = (Int(fork.shard.rawValue) - 1, Value(participant.rawValue))
+        let at = Int(fork.shard.rawValue) - 1
+        let who = Value(participant.rawValue)
         let known = progress[at][participant] ?? Progress()
         guard known.epoch == old else { return }
         try database.transaction {
@@ -182,7 +185,8 @@ final class InboxFile {
         let participant = cursor.participant
         var lost: [PaymentNotification] = []
         for (at, known) in progress(of: participant).enumerated() where cursor.marks[at].epoch < known.epoch {
-            let (shard, old) = (ShardID(UInt16(at + 1)), cursor.marks[at].epoch)
+            let shard = ShardID(UInt16(at + 1))
+            let old = cursor.marks[at].epoch
             guard let fork = forks[shard]?[old], fork.epoch >= known.epoch else {
                 return Inbox.Page(next: cursor, needsFork: (shard, old))
             }
@@ -198,7 +202,8 @@ final class InboxFile {
                 ).first
             {
                 lost.append(try Self.line(row[0]))
-                (cursor.marks[at].position, cursor.marks[at].time) = (row[1].integer, row[2].integer)
+                cursor.marks[at].position = row[1].integer
+                cursor.marks[at].time = row[2].integer
             }
             let hasGap = cursor.marks[at].time > fork.time.rawValue
             if hasGap, !lost.isEmpty { break }
@@ -251,7 +256,8 @@ final class InboxFile {
     }
 
     func page(of participant: ParticipantID, last count: Int) throws -> Inbox.Page {
-        var (next, lines) = (EventCursor(of: participant, in: topology), [PaymentNotification]())
+        var next = EventCursor(of: participant, in: topology)
+        var lines = [PaymentNotification]()
         for (at, progress) in progress(of: participant).enumerated() {
             let newest = try events(of: participant, at, after: 0, limit: max(count, 1), order: "DESC").map(\.line)
             next.marks[at] = .init(ordinal: max(progress.next, progress.gap), epoch: progress.epoch)

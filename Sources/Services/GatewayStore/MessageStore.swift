@@ -87,7 +87,9 @@ package final class MessageStore: Sendable {
         }
         if isServer { try PostgreSQL.check(url: location) } else { try SQLite.makeFolder(location) }
         func worker() -> Worker<MessageDatabases> { Worker(MessageDatabases(location, isServer: isServer)) }
-        (writer, reader, bulkReader) = (worker(), worker(), worker())
+        writer = worker()
+        reader = worker()
+        bulkReader = worker()
     }
 
     /// Returns when the rows are durable. It is idempotent, and mends a row whose bytes are wrong. So the caller must

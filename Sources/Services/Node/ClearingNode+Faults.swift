@@ -48,7 +48,8 @@ extension ClearingNode {
         // Only connections to clients have no gate yet.
         if new.areClientsPartitioned { for id in connections.keys where gates[id] == nil { makeGate(for: id) } }
         for (id, gate) in gates { setWays(of: gate, on: id) }
-        let (before, after) = (old.texts, new.texts)
+        let before = old.texts
+        let after = new.texts
         guard before != after else { return }
         let begun = after.filter { !before.contains($0) }.joined(separator: "; ")
         let ended = before.filter { !after.contains($0) }.joined(separator: "; ")

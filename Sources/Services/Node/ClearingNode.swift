@@ -76,7 +76,9 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
     ) {
         self.replica = replica
         self.ports = ports
-        (configuration, loop, log) = (ports.configuration, ports.loop, ports.log)
+        configuration = ports.configuration
+        loop = ports.loop
+        log = ports.log
         connectionLimits = ConnectionLimits(descriptors: descriptors, nodes: map.topology.nodes.count)
         scheduler = FairScheduler(passes: passes)
         self.diskGate = diskGate

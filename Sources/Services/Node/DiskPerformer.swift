@@ -99,7 +99,8 @@ struct DiskPerformer: ~Copyable {
 
     /// Checks that the next start would find the very file that this thread has open.
     private mutating func checkName(_ name: FileName) throws(DiskError) {
-        var (opened, named) = (stat(), stat())
+        var opened = stat()
+        var named = stat()
         let file = try files.descriptor(name)
         let isFound = fstat(file, &opened) == 0 && stat("\(directory.path)/\(name)", &named) == 0
         try check(isFound ? 0 : errno, "cannot find", name)

@@ -162,14 +162,16 @@ extension FairScheduler {
 struct LongestIteration {
     private static let window = MonotonicTime.Span.seconds(60)
     private var cpu: UInt64 = 0
-    private var (current, previous) = (MonotonicTime.Span.zero, MonotonicTime.Span.zero)
+    private var current = MonotonicTime.Span.zero
+    private var previous = MonotonicTime.Span.zero
     private var windowEnd = MonotonicTime(0)
 
     var span: MonotonicTime.Span { max(current, previous) }
 
     mutating func ended(now: MonotonicTime) {
         if now >= windowEnd {
-            (previous, current) = (current, .zero)
+            previous = current
+            current = .zero
             windowEnd = now + Self.window
         }
         let before = cpu

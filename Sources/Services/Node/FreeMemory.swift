@@ -16,7 +16,8 @@ package final class FreeMemory: Sendable {
 
     /// What the machine has available, or what the limit of the cgroup leaves if that is less.
     package static func measure() -> UInt64 {
-        let (limit, resident) = (suanpan_memory_limit(), ProcessClock.residentBytes)
+        let limit = suanpan_memory_limit()
+        let resident = ProcessClock.residentBytes
         let lines = ((try? String(contentsOfFile: "/proc/meminfo", encoding: .utf8)) ?? "").split(separator: "\n")
         let kibibytes = lines.first { $0.hasPrefix("MemAvailable:") }.flatMap { UInt64($0.filter(\.isNumber)) }
         return min(kibibytes.map { $0 << 10 } ?? .max, limit - min(limit, resident))

@@ -16,7 +16,10 @@ package struct NodeAddresses: Sendable {
     package mutating func learn(_ node: NodeID, at address: String) { proved[node] = address }
 
     /// A node has left the map, or has another address there.
-    package mutating func forget(_ node: NodeID) { (listed[node], proved[node]) = (nil, nil) }
+    package mutating func forget(_ node: NodeID) {
+        listed[node] = nil
+        proved[node] = nil
+    }
 
     /// The node at this IP address; `nil` = not known.
     package func node(at address: String?) -> NodeID? {

@@ -6,7 +6,10 @@ package struct MetricTarget: Encodable {
     package let targets: [String]
     package let labels: [String: String]
 
-    package init(targets: [String], labels: [String: String]) { (self.targets, self.labels) = (targets, labels) }
+    package init(targets: [String], labels: [String: String]) {
+        self.targets = targets
+        self.labels = labels
+    }
 }
 
 extension ClusterTopology {

@@ -8,7 +8,10 @@ package struct GatewayFile: Hashable, Sendable {
         /// Whether the gateway responds to its authorisation requests.
         package let standsIn: Bool
 
-        package init(id: ParticipantID, standsIn: Bool) { (self.id, self.standsIn) = (id, standsIn) }
+        package init(id: ParticipantID, standsIn: Bool) {
+            self.id = id
+            self.standsIn = standsIn
+        }
     }
 
     /// The FX provider that one of the gateways runs. The paths are absolute, or begin in the workspace.

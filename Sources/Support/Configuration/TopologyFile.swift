@@ -138,7 +138,8 @@ package enum TopologyFile {
             guard ends.count == 2 else {
                 throw between.error("'between' does not name two cities", "write it as in [Beijing, Shanghai]")
             }
-            let (from, to) = (try ends[0].text("city"), try ends[1].text("city"))
+            let from = try ends[0].text("city")
+            let to = try ends[1].text("city")
             for (end, city) in [(ends[0], from), (ends[1], to)] where !cities.contains(city) {
                 throw end.error(
                     "no node is in '\(city)'", "the nodes are in \(cities.joined(separator: ", "))")

@@ -20,7 +20,9 @@ package struct TopologyPlan: Hashable, Sendable {
     package var pins: [SlotMap.Pin]?
 
     package init(shards: Int, replicas: Int, nodes: [PlannedNode]) {
-        (self.shards, self.replicas, self.nodes) = (shards, replicas, nodes)
+        self.shards = shards
+        self.replicas = replicas
+        self.nodes = nodes
     }
 
     /// Makes the complete topology, which nodes and clients read.
@@ -74,7 +76,9 @@ package struct PlannedNode: Hashable, Sendable {
     package var adminPort: UInt16?
 
     package init(id: NodeID, city: String, dataCentre: String) {
-        (self.id, self.city, self.dataCentre) = (id, city, dataCentre)
+        self.id = id
+        self.city = city
+        self.dataCentre = dataCentre
     }
 
     var site: Site { Site(city: city, dataCentre: dataCentre) }
@@ -84,7 +88,10 @@ package struct Site: Hashable, Sendable {
     package var city: String
     package var dataCentre: String
 
-    package init(city: String, dataCentre: String) { (self.city, self.dataCentre) = (city, dataCentre) }
+    package init(city: String, dataCentre: String) {
+        self.city = city
+        self.dataCentre = dataCentre
+    }
 
     /// Each site once, in the order in which they come first.
     package static func distinct(_ sites: [Site]) -> [Site] {
@@ -100,7 +107,10 @@ package struct PortBlock {
     let base: UInt16
     let nodes: Int
 
-    package init(base: UInt16, nodes: Int) { (self.base, self.nodes) = (base, nodes) }
+    package init(base: UInt16, nodes: Int) {
+        self.base = base
+        self.nodes = nodes
+    }
 
     private var width: Int { (nodes + 10) / 10 * 10 }
     /// The number of ports in the block.

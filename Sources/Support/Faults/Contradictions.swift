@@ -31,9 +31,11 @@ extension Scenario {
         guard let cluster else { return nil }
         var whole = self
         whole.steps.append(step)
-        let (plan, awaited) = (whole.plan, whole.awaited(by: step))
+        let plan = whole.plan
+        let awaited = whole.awaited(by: step)
         let named = step.fault.targets.map { $0.nodes(in: self) ?? [] }
-        var (count, leaving) = (cluster.nodes, Set<NodeID>())
+        var count = cluster.nodes
+        var leaving = Set<NodeID>()
         for other in steps {
             switch other.fault {
             case .addNode(let cities, _):

@@ -239,7 +239,8 @@ struct FaultFormat {
 extension FaultFormat {
     /// The keys of a step that say what happens, and for how long.
     static func fields(of fault: Fault, seconds: Double) -> [Node.Field] {
-        let (name, end) = (fault.kind.rawValue, Node.Field("for", seconds.timeText))
+        let name = fault.kind.rawValue
+        let end = Node.Field("for", seconds.timeText)
         switch fault {
         case .kill(let target), .pause(let target), .powerOff(let target), .wipe(let target):
             return [.init(name, node(target)), end]

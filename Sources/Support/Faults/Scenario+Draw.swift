@@ -36,7 +36,8 @@ extension Scenario {
             nodes: zip(1..., cluster.places).map { (NodeID($0), $1.city) },
             kinds: Set(Fault.Kind.allCases).subtracting(cluster.replicas == 1 ? [.wipe] : []))
         var scenario = drawn(seed: seed, profile: profile, seconds: seconds, rate: rate, on: layout)
-        (scenario.cluster, scenario.subscribers) = (cluster, mainPath.subscribers)
+        scenario.cluster = cluster
+        scenario.subscribers = mainPath.subscribers
         // A run compares the books of its last 100 windows.
         scenario.windows = max(2, Int(seconds) / 30)
         return scenario
@@ -49,8 +50,10 @@ extension Scenario {
         var scenario = mainPath
         scenario.name = "seed-\(seed)-\(profile.rawValue)"
         scenario.about = "Drawn from seed \(seed) with the profile \(profile.rawValue)."
-        (scenario.seed, scenario.load.rate) = (seed, rate ?? scenario.load.rate)
-        (scenario.subscribers, scenario.windows) = (nil, nil)
+        scenario.seed = seed
+        scenario.load.rate = rate ?? scenario.load.rate
+        scenario.subscribers = nil
+        scenario.windows = nil
         var draw = FaultDraw(seed: seed, profile: profile, layout: layout)
         scenario.steps = draw.steps(from: scenario.load.steady, to: seconds)
         return scenario
@@ -216,7 +219,8 @@ extension FaultDraw {
         let others = nodes.filter { !victim.nodes.contains($0) }
         // No other node is left for the far end of the links.
         if others.isEmpty { return nodes.count > 3 ? .ring : .around(.node(pick(nodes))) }
-        let (target, rest) = (victim.target, Self.target(others))
+        let target = victim.target
+        let rest = Self.target(others)
         // The nodes of one city share no shard.
         let home = layout.nodes(in: layout.nodes.first { $0.id == victim.nodes[0] }?.city)
         let distant = others.filter { !home.contains($0) }

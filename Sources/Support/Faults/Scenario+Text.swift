@@ -91,7 +91,10 @@ extension Node {
         let key: String
         let value: Node?
 
-        init(_ key: String, _ value: Node?) { (self.key, self.value) = (key, value) }
+        init(_ key: String, _ value: Node?) {
+            self.key = key
+            self.value = value
+        }
 
         init(_ key: String, _ value: (some LosslessStringConvertible)?) {
             self.init(key, value.map { Node($0.description) })

@@ -163,8 +163,11 @@ package struct Scenario: Codable, Hashable, Sendable {
     /// What a chaos run has, unless its scenario says otherwise. Two cores carry the rate with room for failovers.
     package static var mainPath: Scenario {
         var scenario = Scenario(name: "")
-        (scenario.load.rate, scenario.load.mix, scenario.banks) = (5_000, "clearing", .usual)
-        (scenario.subscribers, scenario.windows) = (.bureaus(2), 2)
+        scenario.load.rate = 5_000
+        scenario.load.mix = "clearing"
+        scenario.banks = .usual
+        scenario.subscribers = .bureaus(2)
+        scenario.windows = 2
         return scenario
     }
 }

@@ -37,7 +37,8 @@ package enum ScenarioFile {
         }
         // A cluster that exists has its own windows, and payments that the subscribers of a run cannot account for.
         if scenario.cluster != nil {
-            (scenario.subscribers, scenario.windows) = (defaults.subscribers, defaults.windows)
+            scenario.subscribers = defaults.subscribers
+            scenario.windows = defaults.windows
         }
         if let value = top["subscribers"] { scenario.subscribers = try subscribers(value) }
         if let value = top["windows"] {

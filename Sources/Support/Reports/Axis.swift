@@ -66,12 +66,14 @@ package struct Axis {
         // The position where each row becomes free again.
         var free: [Double] = []
         for band in bands.sorted(by: { $0.begin < $1.begin }) {
-            let (first, last) = (place(band.begin), place(band.end))
+            let first = place(band.begin)
+            let last = place(band.end)
             let row = free.firstIndex { $0 <= first } ?? free.count
             if row == free.count { free.append(0) }
             // A digit needs about a hundredth of a narrow page.
             free[row] = max(last, first + 0.01 * Double(band.name.count + 1))
-            let (x, width) = (Canvas.across(first), Canvas.across(max(last - first, 0.002)))
+            let x = Canvas.across(first)
+            let width = Canvas.across(max(last - first, 0.002))
             let mark: Markup = """
                 <title>\(band.text)</title>\
                 <rect class='name' x='\(x)' y='\(row * 16)' width='\(width)' height='14'/>\

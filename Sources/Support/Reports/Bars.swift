@@ -25,7 +25,8 @@ package struct Bars {
         let zero = scale.place(0)
         let rects = bars.enumerated().map { row, bar -> Markup in
             let end = scale.place(bar.value)
-            let (x, width) = (Canvas.across(min(zero, end)), Canvas.across(abs(end - zero)))
+            let x = Canvas.across(min(zero, end))
+            let width = Canvas.across(abs(end - zero))
             let y = row * Self.pitch + 1
             return "<rect class='\(bar.look.rawValue)' x='\(x)' y='\(y)' width='\(width)' height='6'/>"
         }

@@ -54,7 +54,8 @@ package struct Chart {
         var isOpen = false
         for point in series.thinnedPoints {
             defer { isOpen = point.y != nil }
-            let (x, y) = (Canvas.column(axis.place(point.x)), Canvas.row(pixel(point.y ?? 0)))
+            let x = Canvas.column(axis.place(point.x))
+            let y = Canvas.row(pixel(point.y ?? 0))
             switch series.look {
             case .area: path += path.isEmpty ? "M\(x) \(bottom)L\(x) \(y)" : " \(x) \(y)"
             case _ where point.y == nil: break

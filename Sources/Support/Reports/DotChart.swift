@@ -40,12 +40,15 @@ package struct DotChart {
     }
 
     private func draw(_ row: Row, top: Double, canvas: inout Canvas) {
-        let (middle, bottom) = (top + Double(Self.pitch) / 2, top + Double(Self.pitch))
+        let middle = top + Double(Self.pitch) / 2
+        let bottom = top + Double(Self.pitch)
         canvas.draw("<text class='side strong' x='-8' y='\(middle - 2)'>\(row.name)</text>")
         canvas.draw(beside: "median \(Readable.milliseconds(row.median))", y: middle + 12)
         if let range = row.interval {
-            let (first, last) = (axis.place(range.lowerBound), axis.place(range.upperBound))
-            let (x, width) = (Canvas.across(first), Canvas.across(last - first))
+            let first = axis.place(range.lowerBound)
+            let last = axis.place(range.upperBound)
+            let x = Canvas.across(first)
+            let width = Canvas.across(last - first)
             canvas.draw("<rect class='band' x='\(x)' width='\(width)' y='\(top + 3)' height='\(Self.pitch - 6)'/>")
         }
         canvas.draw(path: dots(row.values, middle: middle), look: "dot")

@@ -8,7 +8,10 @@ package struct Flows {
         let isMarked: Bool
 
         package init(id: String, column: Int, lines: [String], isMarked: Bool = false) {
-            (self.id, self.column, self.lines, self.isMarked) = (id, column, lines, isMarked)
+            self.id = id
+            self.column = column
+            self.lines = lines
+            self.isMarked = isMarked
         }
     }
 
@@ -30,7 +33,8 @@ package struct Flows {
     ///   - rest: names the box that stands for so many small ones of a full column.
     ///   - text: what people read when the mouse rests on a line of this weight.
     package init(rest: @escaping (Int) -> String, text: @escaping (Double) -> String) {
-        (self.rest, self.text) = (rest, text)
+        self.rest = rest
+        self.text = text
     }
 
     package mutating func add(_ box: Box) { boxes[box.id] = box }
@@ -56,7 +60,8 @@ package struct Flows {
                 drawn.append(box(for: group, at: corner))
             }
         }
-        let (width, height) = (columns.count * (Self.width + Self.gap) - Self.gap / 2, rows * Self.pitch)
+        let width = columns.count * (Self.width + Self.gap) - Self.gap / 2
+        let height = rows * Self.pitch
         return """
             <svg class='chart' viewBox='0 0 \(width) \(height)' role='group' aria-label='Flows' \
             style='max-width: \(width)px; min-width: \(width * 2 / 3)px'>\(lines(between: corners))\(drawn)</svg>
@@ -64,9 +69,8 @@ package struct Flows {
     }
 
     private func box(for group: [Box], at corner: Corner) -> Markup {
-        let (lines, isMarked) = (
-            group.count == 1 ? group[0].lines : ["", rest(group.count)], group.contains { $0.isMarked }
-        )
+        let lines = group.count == 1 ? group[0].lines : ["", rest(group.count)]
+        let isMarked = group.contains { $0.isMarked }
         let texts: [Markup] = lines.enumerated().map { row, line in
             let look = isMarked && row == lines.count - 1 ? "strong" : ""
             return "<text class='\(look)' x='8' y='\(16 + 14 * row)'>\(line)</text>"
@@ -83,9 +87,14 @@ package struct Flows {
         for link in links { sums[[link.from, link.to].compactMap { corners[$0] }, default: 0] += link.weight }
         let heaviest = sums.values.max() ?? 1
         let lines: [Markup] = sums.filter { $0.key.count == 2 }.map { ends, weight in
-            let (from, to, bend) = (ends[0], ends[1], Self.gap / 2)
-            let (x, y, end) = (from.x + Self.width, from.y + Self.height / 2, to.y + Self.height / 2)
-            let (look, width) = (to.x > from.x ? "blue" : "still", 1 + 15 * weight / heaviest)
+            let from = ends[0]
+            let to = ends[1]
+            let bend = Self.gap / 2
+            let x = from.x + Self.width
+            let y = from.y + Self.height / 2
+            let end = to.y + Self.height / 2
+            let look = to.x > from.x ? "blue" : "still"
+            let width = 1 + 15 * weight / heaviest
             return """
                 <path class='link \(look)' style='stroke-width: \(width)' \
                 d='M\(x) \(y)C\(x + bend) \(y) \(to.x - bend) \(end) \(to.x) \(end)'>\

@@ -30,7 +30,8 @@ package final class PostgreSQL: Database {
             ("connect_timeout", "3"), ("application_name", "suanpan gateway"), ("keepalives_idle", "15"),
             ("target_session_attrs", "read-write"), ("dbname", url),
         ]
-        let (names, values) = (options.map { strdup($0.0) }, options.map { strdup($0.1) })
+        let names = options.map { strdup($0.0) }
+        let values = options.map { strdup($0.1) }
         defer { for text in names + values { free(text) } }
         handle = PQconnectdbParams(names.map { UnsafePointer($0) } + [nil], values.map { UnsafePointer($0) } + [nil], 1)
         guard PQstatus(handle) == CONNECTION_OK, PQsetnonblocking(handle, 1) == 0 else { throw connectionError() }
@@ -74,8 +75,12 @@ package final class PostgreSQL: Database {
     }
 
     private func send(_ statement: String, _ parameters: [Value]) throws {
-        let (bigint, bytea): (Oid, Oid) = (20, 17)
-        var (all, types, lengths, offsets) = ([UInt8](), [Oid](), [Int32](), [Int]())
+        let bigint: Oid = 20
+        let bytea: Oid = 17
+        var all = [UInt8]()
+        var types = [Oid]()
+        var lengths = [Int32]()
+        var offsets = [Int]()
         for parameter in parameters {
             offsets.append(all.count)
             if case .integer(let number) = parameter {
@@ -113,7 +118,8 @@ package final class PostgreSQL: Database {
 
     private static func row(_ row: Int32, of result: OpaquePointer) -> [Value] {
         (0..<PQnfields(result)).map {
-            let (start, count) = (PQgetvalue(result, row, $0), Int(PQgetlength(result, row, $0)))
+            let start = PQgetvalue(result, row, $0)
+            let count = Int(PQgetlength(result, row, $0))
             return .bytes(Array(UnsafeRawBufferPointer(start: start, count: count)))
         }
     }

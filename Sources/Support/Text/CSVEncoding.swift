@@ -47,7 +47,8 @@ enum CSVEncoding {
     private static func isSimplifiedChinese(_ bytes: UnsafeRawBufferPointer) -> Bool {
         func isLetter(_ index: Int) -> Bool { bytes.indices.contains(index) && 97...122 ~= bytes[index] | 32 }
         var common: Set<UInt16> = []
-        var (index, score) = (0, 0)
+        var index = 0
+        var score = 0
         while let start = bytes[index...].firstIndex(where: { $0 >= 0x80 }) {
             guard start + 1 < bytes.count else { return false }
             index = start + 2

@@ -87,7 +87,9 @@ package struct CSVLines {
     /// Goes to the next row. Returns `false` at the end of the file.
     package mutating func advance() -> Bool {
         while next < bytes.count {
-            (number, recordStart, error) = (nextNumber, next, nil)
+            number = nextNumber
+            recordStart = next
+            error = nil
             fields.removeAll(keepingCapacity: true)
             let separator = separator ?? likelySeparator
             if !hasComments || bytes[next] != UInt8(ascii: "#") {
@@ -122,7 +124,9 @@ package struct CSVLines {
     package var positions: [(line: Int, column: Int)] { positions(ofBytes: fields.map(\.start)) }
 
     private func positions(ofBytes offsets: [Int]) -> [(line: Int, column: Int)] {
-        var (line, column, from) = (number, 1, recordStart)
+        var line = number
+        var column = 1
+        var from = recordStart
         return offsets.map { offset in
             let part = bytes[from..<offset]
             let lastLine = part.lastIndex(where: Self.isLineEnd).map { part[($0 + 1)...] }
@@ -149,7 +153,8 @@ package struct CSVLines {
             // A separator at the end of the line gives one more field too.
             let hasLast = fields[count - 1].isQuoted || !fields[count - 1].content.isEmpty
             if count == shape.count + 1, hasLast, fields[0].isQuoted, UInt(text(0)) != nil {
-                (shape.count, shape.named) = (count, 1..<shape.named.upperBound + 1)
+                shape.count = count
+                shape.named = 1..<shape.named.upperBound + 1
             }
             self.shape = shape
         }

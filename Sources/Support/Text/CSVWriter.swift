@@ -18,7 +18,9 @@ package struct CSVWriter: Sendable {
     }
 
     private mutating func append(field: String) {
-        let (text, quote, space) = (field.utf8, UInt8(ascii: "\""), UInt8(ascii: " "))
+        let text = field.utf8
+        let quote = UInt8(ascii: "\"")
+        let space = UInt8(ascii: " ")
         // Readers take spaces off the ends, and `#` may begin a comment.
         guard text.first == space || text.last == space || text.contains(where: "\",;\t\r\n#".utf8.contains) else {
             return bytes.append(contentsOf: text)

@@ -11,7 +11,8 @@ extension String {
             guard let colour = colours[word] else { return word }
             return "\u{1b}[\(colour.rawValue)m\(word)\u{1b}[0m"
         }
-        var (text, word) = ("", "")
+        var text = ""
+        var word = ""
         for character in self {
             if character.isLetter {
                 word.append(character)

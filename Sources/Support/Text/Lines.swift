@@ -36,7 +36,8 @@ extension String {
     /// The words of a line. A quotation is one word. A command without quotes is one too, up to a semicolon or the end.
     private static func words(_ line: Substring) -> [String] {
         var words: [String] = []
-        var (isQuoted, isCommand) = (false, false)
+        var isQuoted = false
+        var isCommand = false
         let isUsage = line.lowercased().hasPrefix("usage:")
         for word in line.split(separator: " ", omittingEmptySubsequences: false) {
             if isQuoted || isCommand { words[words.count - 1] += " \(word)" } else { words.append(String(word)) }
@@ -51,7 +52,8 @@ extension String {
 
     /// The columns that the text takes on a terminal. ANSI colour codes take none.
     fileprivate var width: Int {
-        var (width, isCode) = (0, false)
+        var width = 0
+        var isCode = false
         for character in self {
             if character == "\u{1b}" { isCode = true }
             if !isCode { width += 1 }

@@ -26,7 +26,8 @@ extension Outcome {
     }
 
     private func explanation(_ id: TransactionID, creditor: String) -> (cause: String, remedy: String)? {
-        let (bank, sender) = ("bank \(id.debtor)", "instructing participant \(id.instructing)")
+        let bank = "bank \(id.debtor)"
+        let sender = "instructing participant \(id.instructing)"
         let declined = "declined by \(bank)"
         let offline = "it has missed recent authorisation requests, or too many are pending"
         return switch self {

@@ -30,7 +30,8 @@ package struct Spelling {
                 }
                 next.append(fewest)
             }
-            (previous, row) = (row, next)
+            previous = row
+            row = next
         }
         return row[wanted.count]
     }

@@ -50,7 +50,8 @@ package struct AuditReport: Codable, Hashable, Sendable {
         package var overpaid: UInt128 = 0
 
         var difference: UInt128 {
-            let (paid, received) = (debits + overpaid, credits + inFlight)
+            let paid = debits + overpaid
+            let received = credits + inFlight
             return paid > received ? paid - received : received - paid
         }
 

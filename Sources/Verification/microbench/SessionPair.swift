@@ -25,7 +25,8 @@ final class SessionPair {
             var toClient = ByteBuffer()
             try client.start(into: &toServer)
             while toServer.readableBytes + toClient.readableBytes > 0 {
-                let (first, second) = (toServer, toClient)
+                let first = toServer
+                let second = toClient
                 toServer.clear()
                 toClient.clear()
                 try first.withUnsafeReadableBytes { try server.receive($0, into: &toClient) { _ in } }

@@ -40,7 +40,8 @@ struct SimScenario {
         }
         world.scenario = faults
         world.isBeyondBudget = scenario.mayStop
-        (world.mayLoseNodes, world.hasBackup) = (false, scenario.hasBackup)
+        world.mayLoseNodes = false
+        world.hasBackup = scenario.hasBackup
         // Nodes may need ten seconds to catch up. They restart one after the other, and replicas move so.
         let pauses = scenario.steps.map { [cluster] step in
             step.fault.kind.part == .map

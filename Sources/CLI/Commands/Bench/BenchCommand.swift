@@ -93,7 +93,8 @@ struct BenchCommand: AsyncParsableCommand {
     private static func run(_ scenarios: [Scenario], _ storage: [StorageCase], _ benchmark: Benchmark) async -> (
         RunFile, Int32?
     ) {
-        var (file, code) = (RunFile(runs: []), Int32?.none)
+        var file = RunFile(runs: [])
+        var code = Int32?.none
         for scenario in scenarios {
             Terminal.note("\(scenario.name): \(scenario.about)")
             do {
@@ -123,7 +124,8 @@ struct BenchCommand: AsyncParsableCommand {
 
     private func storageCase(_ name: String) -> StorageCase? {
         guard var storage = StorageCase.all.first(where: { $0.name == name }) else { return nil }
-        (storage.payments, storage.program) = (payments ?? storage.payments, nodeProgram)
+        storage.payments = payments ?? storage.payments
+        storage.program = nodeProgram
         return storage
     }
 

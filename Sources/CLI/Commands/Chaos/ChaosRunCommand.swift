@@ -90,7 +90,8 @@ struct ChaosRunCommand: AsyncParsableCommand {
 
     private func chaosRun(_ scenario: Scenario, in directory: String?, log: @escaping Testbed.Log) throws -> ChaosRun {
         var run = try ChaosRun(scenario, in: directory)
-        (run.log, run.ignoresTimes) = (log, unlimited)
+        run.log = log
+        run.ignoresTimes = unlimited
         // The data of many clusters would fill the disk. Only a failure is worth that.
         if count != nil { run.keeps = [.failed] }
         if keep { run.keeps = Set(Verdict.allCases) }
@@ -114,7 +115,10 @@ struct ChaosRunCommand: AsyncParsableCommand {
         } else {
             throw Failure.usage("\(file) cannot be read: 'suanpan chaos list' shows the built-in scenarios")
         }
-        if let rate = draw.rate { (scenario.load.rate, scenario.load.percent) = (rate, nil) }
+        if let rate = draw.rate {
+            scenario.load.rate = rate
+            scenario.load.percent = nil
+        }
         if let dir = location.dir, scenario.cluster != nil {
             throw Failure.usage(
                 "\(file) makes a cluster of its own, and would not test \(dir): leave out --dir, or use a scenario "

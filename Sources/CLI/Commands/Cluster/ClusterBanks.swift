@@ -25,8 +25,10 @@ struct ClusterBanks {
         // The banks start together with the nodes.
         try await waitUntil(for: .seconds(30)) { (try? workspace.admin.requireRunning()) != nil }
         let client = try workspace.admin.asRegulator(timeout: .seconds(2))
-        var (version, known): (DirectoryVersion?, [ParticipantID]?) = (nil, nil)
-        var (shift, reported): (BankShift?, ChildReport?) = (nil, nil)
+        var version: DirectoryVersion? = nil
+        var known: [ParticipantID]? = nil
+        var shift: BankShift? = nil
+        var reported: ChildReport? = nil
         var others: Set<ParticipantID> = []
         for round in 0... {
             // A new cluster waits for the banks as soon as it has its participants.
@@ -34,23 +36,29 @@ struct ClusterBanks {
                 let newest = try? await client.cluster().groups.map(\.directoryVersion).max(), newest != version,
                 let participants = try? await client.allParticipants()
             {
-                (version, known) = (newest, participants.banks.sorted())
+                version = newest
+                known = participants.banks.sorted()
             }
             if let error = shift?.state.error {
                 // Banks end, for example, if a disaster recovery has lost payments of which they were notified.
                 Terminal.note("new banks begin, because these have ended: \(error)")
-                (shift, reported) = (nil, nil)
+                shift = nil
+                reported = nil
             }
             if let known, let stopped = (try? workspace.supervision())?.stoppedBanks {
                 let left = atGateway.now
-                if left != others { (others, reported) = (left, nil) }
+                if left != others {
+                    others = left
+                    reported = nil
+                }
                 // No participant is ever removed, so their number tells whether they have changed.
                 let banks = known.filter { !stopped.contains($0) && !left.contains($0) }
                 let report = ChildReport(participants: banks.count, stoppedBanks: stopped)
                 if report != reported {
                     let next = banks.isEmpty ? nil : try await begin(banks)
                     shift?.task.cancel()
-                    (shift, reported) = (next, report)
+                    shift = next
+                    reported = report
                     Supervisor.report(report)
                 }
             }

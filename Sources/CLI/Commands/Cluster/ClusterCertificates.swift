@@ -117,11 +117,14 @@ struct CertificateOptions: ParsableArguments {
 
         init(_ entry: Certificates.Entry) {
             let stored = entry.stored
-            (name, holders) = (entry.name, entry.holders.map(\.description))
-            (issued, expires) = ("\(stored.issued.date) \(stored.issued.timeOfDay.prefix(8))", stored.end.date)
+            name = entry.name
+            holders = entry.holders.map(\.description)
+            issued = "\(stored.issued.date) \(stored.issued.timeOfDay.prefix(8))"
+            expires = stored.end.date
             let seconds = Int(stored.end.milliseconds / 1_000) - Int(Clocks.wall().milliseconds / 1_000)
             daysLeft = Int((Double(seconds) / 86_400).rounded(.down))
-            (authority, state) = (stored.authority, stored.status.rawValue)
+            authority = stored.authority
+            state = stored.status.rawValue
         }
 
         var cells: [String] { [name, issued, expires, "\(daysLeft)", authority ?? "-", state] }

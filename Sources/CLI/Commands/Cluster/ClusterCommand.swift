@@ -167,7 +167,8 @@ struct ClusterRestart: AsyncParsableCommand {
     @Flag(help: "Delete the data of one node before it starts.") var wipe = false
 
     func run() async throws {
-        let (workspace, supervisor) = (options.workspace, SupervisorClient.noting(options.workspace))
+        let workspace = options.workspace
+        let supervisor = SupervisorClient.noting(options.workspace)
         guard !wipe || UInt32(options.target) != nil else {
             throw Failure.usage("--wipe is for one node at a time: give its id, as in 3")
         }

@@ -64,7 +64,8 @@ struct NewNodeOptions: ParsableArguments {
         guard cities.count == 1 || id == nil && address == nil else {
             throw Failure.usage("--id and --address are for one node: type one command for each")
         }
-        var (host, port) = (address, UInt16?.none)
+        var host = address
+        var port = UInt16?.none
         // A bare IPv6 address has several colons, and no port.
         if let parts = address?.wholeMatch(of: /(?:\[(.+)\]|([^:]+))(?::(.*))?/) {
             host = String(parts.1 ?? parts.2 ?? "")

@@ -34,8 +34,14 @@ struct ClusterFaults: AsyncParsableCommand {
         let process: Int32?
 
         init(_ fault: ActiveFault) {
-            (number, kind, nodes, text, way) = (fault.number, fault.kind, fault.nodes, fault.text, fault.way)
-            (since, until, process) = (fault.since, fault.until, fault.keeper)
+            number = fault.number
+            kind = fault.kind
+            nodes = fault.nodes
+            text = fault.text
+            way = fault.way
+            since = fault.since
+            until = fault.until
+            process = fault.keeper
         }
 
         var cells: [String] {

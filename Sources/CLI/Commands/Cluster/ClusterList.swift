@@ -30,7 +30,9 @@ struct ClusterList: AsyncParsableCommand {
 
         init(_ cluster: Workspace) throws {
             let nodes = try cluster.state().nodes
-            (workspace, ports, adminPorts) = (cluster.root, nodes.map(\.port), nodes.map(\.admin))
+            workspace = cluster.root
+            ports = nodes.map(\.port)
+            adminPorts = nodes.map(\.admin)
             running = try? cluster.supervision()?.runningNodes.count ?? 0
             isElsewhere = cluster.admin.processes == nil
         }

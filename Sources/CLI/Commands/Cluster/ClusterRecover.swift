@@ -37,8 +37,10 @@ struct ClusterRecover: AsyncParsableCommand {
     func run() async throws {
         let workspace = location.workspace
         var recoverer = Recoverer(workspace.admin)
-        (recoverer.lost, recoverer.isForced) = (lost, copiedBack)
-        (recoverer.timeout, recoverer.backup) = (timeout.duration, backup)
+        recoverer.lost = lost
+        recoverer.isForced = copiedBack
+        recoverer.timeout = timeout.duration
+        recoverer.backup = backup
         recoverer.progress = { Terminal.note($0) }
         try await resumable { [recoverer] in
             Terminal.note("looking for shards without a leader")

@@ -57,9 +57,8 @@ struct ClusterScrub: AsyncParsableCommand {
                 if scrub.finished >= passes[row.node] ?? 0 { rows[position].state = .done }
                 if scrub.begun < last?.scrub?.begun ?? 0 { rows[position].state = .restarted }
             }
-            let (done, total) = (
-                rows.reduce(0) { $0 + $1.bytes }, reports.reduce(1) { $0 + ($1.scrub?.totalBytes ?? 0) }
-            )
+            let done = rows.reduce(0) { $0 + $1.bytes }
+            let total = reports.reduce(1) { $0 + ($1.scrub?.totalBytes ?? 0) }
             Terminal.progress(
                 "scrubbed \(done >> 20) of \(total >> 20) MiB", done: min(Double(done) / Double(total), 1))
         }

@@ -127,7 +127,8 @@ extension SupervisorClient {
     /// For the command that is the supervisor. Waits until its task is cancelled, and then stops the cluster. Throws an
     /// error at once if all nodes have ended by themselves, or if somebody has removed the workspace.
     func runUntilInterrupted() async throws -> Never {
-        let (began, pid) = (ContinuousClock.now, try workspace.supervision()?.pid)
+        let began = ContinuousClock.now
+        let pid = try workspace.supervision()?.pid
         while (try? await Task.sleep(for: .milliseconds(250))) != nil {
             // A new workspace may have taken the path of a removed one.
             guard let now = try workspace.supervision(), now.pid == pid else {

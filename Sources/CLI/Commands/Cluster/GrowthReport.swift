@@ -44,7 +44,8 @@ struct GrowthReport: Encodable {
     @OrNull private(set) var seconds: Double?
 
     init(_ plan: GrowthPlan) {
-        let (before, end) = (plan.before, plan.preview.end)
+        let before = plan.before
+        let end = plan.preview.end
         func replicas(_ node: NodeID, _ map: ClusterMap) -> Int? {
             map.topology.node(node).map { _ in map.shards(of: node).count }
         }
@@ -59,8 +60,10 @@ struct GrowthReport: Encodable {
             Move(shard: $0.shard, from: $0.from, to: $0.to, bytes: $0.bytes)
         }
         bytes = moves.reduce(0) { $0 + $1.bytes }
-        (estimatedSeconds, blockers) = (plan.preview.seconds, plan.preview.blockers)
-        (wasUnderWay, deadAfterSeconds) = (plan.isUnderWay, end.deadAfterSeconds)
+        estimatedSeconds = plan.preview.seconds
+        blockers = plan.preview.blockers
+        wasUnderWay = plan.isUnderWay
+        deadAfterSeconds = end.deadAfterSeconds
     }
 
     mutating func finish(with map: ClusterMap, after time: Duration) {
@@ -135,7 +138,9 @@ struct PreparedNode: Output {
     let next: String
 
     init(_ node: TopologyNode, in workspace: Workspace, flags: String) {
-        (id, address, self.workspace) = (node.id, node.endpoint, workspace.root)
+        id = node.id
+        address = node.endpoint
+        self.workspace = workspace.root
         let certificates = ["node-\(id).pem", "node-\(id).key", "ca.pem", "revoked.pem"]
         files = ["node-\(id)/node.yaml"] + certificates.map { "certificates/\($0)" }
         let command =

@@ -67,7 +67,8 @@ struct Demo: Sendable {
 
     private func run(_ experiment: Experiment) async throws -> RunRecord {
         var experiment = experiment
-        (experiment.journal, experiment.stopsTestbed) = (testbed.journal, false)
+        experiment.journal = testbed.journal
+        experiment.stopsTestbed = false
         // Each load begins the journal anew.
         let earlier = FileManager.default.contents(atPath: testbed.journal) ?? Data()
         let run = try await experiment.run()

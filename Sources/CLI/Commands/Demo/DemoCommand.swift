@@ -56,7 +56,8 @@ struct DemoCommand: AsyncParsableCommand {
     private static var cores: String { Host.processors.counted("core") }
 
     private func show(_ demo: Demo, _ plan: DemoPlan) async throws {
-        let (supervisor, display) = (demo.testbed.supervisor, demo.display)
+        let supervisor = demo.testbed.supervisor
+        let display = demo.display
         await page.start(supervisor, report: display.note, warn: display.note)
         try await demo.showCluster()
         let plan = try await demo.measureMachine(for: plan)

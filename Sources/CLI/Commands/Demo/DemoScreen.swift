@@ -23,7 +23,8 @@ package struct DemoScreen: Sendable {
     package init(title: String) { self.title = title }
 
     package mutating func expect(_ plan: DemoPlan) {
-        (peak, length) = (plan.peak, Int(plan.seconds) + 1)
+        peak = plan.peak
+        length = Int(plan.seconds) + 1
     }
 
     mutating func see(_ status: ClusterStatus) {
@@ -73,7 +74,8 @@ package struct DemoScreen: Sendable {
 
     /// A bar for each second, in eighths of a row. The last row has the marks.
     private func chart(columns: Int, rows: Int) -> [String] {
-        let (height, room) = (rows - 1, columns - Self.indent.count)
+        let height = rows - 1
+        let room = columns - Self.indent.count
         guard height >= 2, room >= 10 else { return [] }
         guard !seconds.isEmpty else { return Array(repeating: "", count: rows) }
         let width = max(min(room / max(length, seconds.count), 3), 1)

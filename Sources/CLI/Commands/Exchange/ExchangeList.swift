@@ -41,7 +41,8 @@ struct ExchangeList: AsyncParsableCommand {
         }
         // What the provider does in this moment is over soon.
         _ = try await waitUntil(for: .seconds(2), isClear)
-        var (shown, isWrong) = ([Exchange](), false)
+        var shown = [Exchange]()
+        var isWrong = false
         for state in Exchange.State.allCases {
             try file.scan(state) { exchange in
                 // Under load, some exchange is always between its last two steps.
@@ -134,8 +135,10 @@ struct ResolveOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
 
     func resolve(_ change: (ExchangeBook, _ today: BusinessDay) throws -> Void) throws {
-        let (file, now) = (try location.workspace.exchangeFile(), Clocks.wall())
-        let (book, today) = (ExchangeBook(file, at: now), try location.workspace.topology().calendar.day(at: now))
+        let file = try location.workspace.exchangeFile()
+        let now = Clocks.wall()
+        let book = ExchangeBook(file, at: now)
+        let today = try location.workspace.topology().calendar.day(at: now)
         do {
             try file.change { try change(book, today) }
         } catch let refusal as ExchangeBook.Refusal {
@@ -165,8 +168,11 @@ private struct ExchangeLine: Encodable {
 
         init?(_ leg: Exchange.Leg) {
             guard let outcome = leg.outcome else { return nil }
-            (id, self.outcome) = ("\(leg.payment.id)", outcome.name)
-            (amount, refunded, currency) = (leg.payment.amount, leg.refunded, leg.payment.currency)
+            id = "\(leg.payment.id)"
+            self.outcome = outcome.name
+            amount = leg.payment.amount
+            refunded = leg.refunded
+            currency = leg.payment.currency
         }
     }
 
@@ -179,9 +185,15 @@ private struct ExchangeLine: Encodable {
 
     init(_ exchange: Exchange) {
         let debt = exchange.debt
-        (id, state, note) = ("\(exchange.id)", "\(exchange.state)", exchange.note)
-        (sourceLeg, destinationLeg) = (exchange.sourceLeg.flatMap(Leg.init), exchange.destinationLeg.flatMap(Leg.init))
-        (debtor, creditor, owed, currency) = (debt?.debtor, debt?.creditor, debt?.amount, debt?.currency)
+        id = "\(exchange.id)"
+        state = "\(exchange.state)"
+        note = exchange.note
+        sourceLeg = exchange.sourceLeg.flatMap(Leg.init)
+        destinationLeg = exchange.destinationLeg.flatMap(Leg.init)
+        debtor = debt?.debtor
+        creditor = debt?.creditor
+        owed = debt?.amount
+        currency = debt?.currency
     }
 }
 

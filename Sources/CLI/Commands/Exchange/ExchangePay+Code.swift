@@ -28,7 +28,8 @@ extension ExchangePay {
             let shop = try await reader.known(merchant)
             text = try await MerchantCode(merchant: shop.id, currency: reader.currency(of: shop)).text(for: shop)
         }
-        let (scanned, paidIn) = try await (MerchantCode(text), reader.currency(of: id.debtor))
+        let scanned = try MerchantCode(text)
+        let paidIn = try await reader.currency(of: id.debtor)
         let number = scanned.currency.number
         try currency?.require(number, of: "the QR code")
         try sourceCurrency?.require(paidIn, of: "debtor \(id.debtor)", flag: "--source-currency")

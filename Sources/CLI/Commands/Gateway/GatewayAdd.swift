@@ -62,7 +62,8 @@ struct GatewayAdd: AsyncParsableCommand {
         if standsIn { try await tellLedger(id, hasStandIn: true) }
         let added = try await workspace.admin.addToGateway([id], standsIn: standsIn)[0]
         if standIn == false { try await tellLedger(id, hasStandIn: false) }
-        let (files, name) = (workspace.certificates, Certificates.name(of: id))
+        let files = workspace.certificates
+        let name = Certificates.name(of: id)
         // A revoked certificate is renewed only if somebody says so.
         _ = try Access.identity(name, workspace)
         let address = workspace.runningGateways().sorted { $0.key < $1.key }.compactMap { $0.value?.address }.first
@@ -131,7 +132,8 @@ struct GatewayAdd: AsyncParsableCommand {
             throw Failure.usage("with --sponsor, give a name: the command chooses the id")
         }
         let same = profiles.first { $0.name == name && $0.participant.sponsor == sponsor.id }
-        let (step, taken) = (Int(ParticipantID.directIDs.upperBound) + 1, Set(all.map(\.id)))
+        let step = Int(ParticipantID.directIDs.upperBound) + 1
+        let taken = Set(all.map(\.id))
         let free = stride(from: Int(sponsor.id.rawValue) + step, through: Int(UInt32.max), by: step)
             .map { ParticipantID(UInt32($0)) }.first { !taken.contains($0) }
         guard let id = same?.participant ?? free else {

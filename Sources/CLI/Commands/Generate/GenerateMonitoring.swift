@@ -15,7 +15,8 @@ struct GeneratePrometheus: ParsableCommand {
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
-        let (topology, workspace) = (try options.read(), options.workspace)
+        let topology = try options.read()
+        let workspace = options.workspace
         let file = GeneratedFile(
             template: "monitoring/prometheus.yml",
             [
@@ -36,7 +37,8 @@ struct GenerateAlerts: ParsableCommand {
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
-        let (topology, workspace) = (try options.read(), options.workspace)
+        let topology = try options.read()
+        let workspace = options.workspace
         let file = GeneratedFile(
             template: "monitoring/alerts.yml",
             [

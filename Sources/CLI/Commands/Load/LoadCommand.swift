@@ -118,7 +118,8 @@ struct LoadCommand: AsyncParsableCommand {
     }
 
     private func load() async throws -> LoadConfiguration {
-        let (plan, payers) = (try plan(), try resuming.behaviour())
+        let plan = try plan()
+        let payers = try resuming.behaviour()
         try OutputFile.requireWritable(journal, flag: "journal")
         try OutputFile.requireWritable(series, flag: "series")
         try OutputFile.requireWritable(plant, flag: "plant")

@@ -72,7 +72,8 @@ struct BlockRemove: AsyncParsableCommand {
     @OptionGroup var target: BlockedAccountOptions
 
     func run() async throws {
-        let (workspace, change) = (target.location.workspace, try await target.block(.lifted))
+        let workspace = target.location.workspace
+        let change = try await target.block(.lifted)
         let client = try workspace.admin.asOperator()
         defer { client.close() }
         // Otherwise a typing error would look like a lifted block.

@@ -44,7 +44,8 @@ struct OversightReplay: AsyncParsableCommand {
     func run() async throws {
         try OutputFile.requireWritable(key, flag: "key")
         let load = try await location.workspace.loadConfiguration(plan: .maximum(seconds: 1))
-        let (sender, banks) = (load.population.instructing[0].participant, load.population.banks.map(\.participant))
+        let sender = load.population.instructing[0].participant
+        let banks = load.population.banks.map(\.participant)
         let client = try location.workspace.admin.asParticipant(sender)
         defer { client.close() }
         let first = try await client.newID(debtor: banks[0], instructing: sender)
@@ -85,7 +86,8 @@ struct OversightScore: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (labels, archive) = (try readFile(key, Label.read), try source.open())
+        let labels = try readFile(key, Label.read)
+        let archive = try source.open()
         let rules = try chosen.rules(of: archive)
         let results = try await untilInterrupted { [replayed] in try await archive.run(rules, replayed: replayed) }
         var alerts: [String: [Alert]] = [:]

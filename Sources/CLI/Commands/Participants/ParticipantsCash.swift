@@ -83,7 +83,8 @@ struct CashOptions: ParsableArguments {
     /// Submits the transfer to the ledger. Reports the reply to the central bank and the user.
     private func submit(_ transfer: CentralBank.Transfer, _ client: SuanpanClient, _ reader: SuanpanClient) async throws
     {
-        let (record, id) = (transfer.record, transfer.record.id.debtor)
+        let record = transfer.record
+        let id = transfer.record.id.debtor
         // If the ledger has lost a transfer that is done, `suanpan settle` brings it back.
         let result = transfer.state == .done ? .unknown : (try? await client.submit([record]))?[0].result ?? .unknown
         var day = record.id.day

@@ -77,7 +77,8 @@ struct ParticipantsImport: AsyncParsableCommand {
         let workspace = location.workspace
         let client = try workspace.admin.asOperator()
         defer { client.close() }
-        let (participants, permissions) = try await (client.allParticipants(), client.permissions())
+        let participants = try await client.allParticipants()
+        let permissions = try await client.permissions()
         let merchants = try await contents.hasMerchants ? client.merchants() : []
         let profiles = try await client.profiles()
         var present: [DirectoryChange] = participants.map { .participant($0) }
@@ -253,7 +254,8 @@ struct ParticipantsSet: AsyncParsableCommand {
             guard memberID.isEmpty || parts.count == 2 else {
                 throw Failure.usage("--member-id '\(memberID)': give the clearing system too, as in CNAPS:102100099996")
             }
-            (profile.clearingSystem, profile.memberID) = (parts.first ?? "", parts.last ?? "")
+            profile.clearingSystem = parts.first ?? ""
+            profile.memberID = parts.last ?? ""
         }
         if let reason = profile.inputError { throw Failure.usage(reason) }
         return profile

@@ -71,9 +71,8 @@ struct PayCommand: PaymentRetry {
     func run() async throws {
         try checkOptions()
         let workspace = options.workspace
-        let (debtor, creditor) = try await (
-            debtor?.id(in: workspace, flag: "--debtor"), creditor?.id(in: workspace, flag: "--creditor")
-        )
+        let debtor = try await debtor?.id(in: workspace, flag: "--debtor")
+        let creditor = try await creditor?.id(in: workspace, flag: "--creditor")
         guard let debtor = id?.debtor ?? debtor, let creditor, let amount else {
             throw Failure.usage("missing: \(missing.joined(separator: ", "))\n\(Self.example)")
         }

@@ -80,7 +80,8 @@ struct PaymentLookUp: ParsableArguments {
             return voided ?? fetched!.decision
         }
         if case .expired = result, viewer == nil, let line = await archived(id, client) {
-            (result, fetched) = (.decided(line.decision), FetchReply(line.decision, line.payment))
+            result = .decided(line.decision)
+            fetched = FetchReply(line.decision, line.payment)
         }
         try payment.require(fetched?.payment)
         let report = PaymentReport(id, result, to: fetched?.payment?.creditor, isRepeated: true, in: workspace)
@@ -152,17 +153,22 @@ private struct PaymentDetails: Encodable {
     var paidBy: String?
 
     init(_ id: TransactionID, _ record: Instruction?, _ outcome: Outcome?) {
-        (debtor, instructing) = (id.debtor, id.instructing)
+        debtor = id.debtor
+        instructing = id.instructing
         guard let record, record.kind != .queryOrVoid else { return }
         func given(_ number: UInt64) -> UInt64? { number == 0 ? nil : number }
         kind = record.kind.map { "\($0)" }
         related = record.relatedPayment?.description
-        if record.kind != .note { (amount, currency) = (record.amount, record.currency) }
+        if record.kind != .note {
+            amount = record.amount
+            currency = record.currency
+        }
         creditor = record.creditor == .none ? nil : record.creditor
         reference = given(record.reference)
         // Refunds and exchanges keep other things in these fields.
         if record.product == .payment || record.kind == .sign {
-            (merchant, agreement) = (given(record.merchant), given(record.agreement))
+            merchant = given(record.merchant)
+            agreement = given(record.agreement)
         }
         authoriser = record.authoriser
         authorisation =

@@ -31,7 +31,8 @@ struct ResumeCommand: PaymentRetry {
     var isRepeated: Bool { true }
 
     func run() async throws {
-        let (workspace, first) = (options.workspace, id)
+        let workspace = options.workspace
+        let first = id
         let bank = try await from?.bank.id(in: workspace, flag: "--from")
         let client = try options.client(of: first.instructing)
         defer { client.close() }

@@ -63,7 +63,8 @@ struct SubscribeCommand: AsyncParsableCommand {
 
     /// Prints events until Ctrl-C, or until nobody reads them.
     private func show(_ events: EventStream, from start: FeedCursor, written: (FeedCursor) -> Void) async throws {
-        var (lines, before) = (PaymentLines(), start)
+        var lines = PaymentLines()
+        var before = start
         var incomplete: Set<ShardID> = []
         for try await batch in events {
             if Task.isShuttingDownGracefully || Terminal.isReaderGone { return }
@@ -71,7 +72,8 @@ struct SubscribeCommand: AsyncParsableCommand {
                 Terminal.note("shard \(batch.shard): old payments may be missing, because their day is no longer kept")
             }
             // A subscriber that continues from the middle of a batch receives the whole batch again.
-            let (middle, end) = ("\(before)", "\(batch.cursor)")
+            let middle = "\(before)"
+            let end = "\(batch.cursor)"
             lines.removeAll()
             if let time = batch.lostAfter { lines.appendLoss(of: batch.shard, after: time, cursor: json ? end : nil) }
             for (index, line) in batch.events.enumerated() {

@@ -42,9 +42,15 @@ package struct PlanFlags: ParsableArguments {
     ///   - date: now, in milliseconds since 1970.
     package func read(_ earlier: PlanRequirements? = nil, date: UInt64) throws(Failure) -> PlanRequirements {
         var new = earlier ?? PlanRequirements(date: date)
-        if let slo { (new.quantile, new.milliseconds) = (slo.quantile, slo.milliseconds) }
+        if let slo {
+            new.quantile = slo.quantile
+            new.milliseconds = slo.milliseconds
+        }
         // `--peak` is today's rate, so it also replaces the date of the earlier measurement.
-        if let peak { (new.peak, new.date) = (Double(peak), date) }
+        if let peak {
+            new.peak = Double(peak)
+            new.date = date
+        }
         new.errors = errors ?? new.errors
         new.average = average.map { Double($0) } ?? new.average
         new.events = events ?? new.events
@@ -104,7 +110,9 @@ private func rates(_ text: String) throws -> PlanRequirements.Growth {
         throw ValidationError("give one growth, as in 50%, or three, as in 30%,40%,60%")
     }
     var growth = PlanRequirements.Growth()
-    (growth.low, growth.middle, growth.high) = (rates[0], rates[rates.count / 2], rates[rates.count - 1])
+    growth.low = rates[0]
+    growth.middle = rates[rates.count / 2]
+    growth.high = rates[rates.count - 1]
     return growth
 }
 

@@ -140,8 +140,11 @@ struct BankResponseOptions: ParsableArguments {
             behaviour.tailMilliseconds = (tail ?? latency).seconds * 1_000
         }
         if !decline.isEmpty { behaviour.declines = decline.filter { $0.share > 0 } }
-        (behaviour.late, behaviour.contradicting, behaviour.repeated) = (late, contradict, repeated)
-        (behaviour.outage, behaviour.seed) = (outage, seed)
+        behaviour.late = late
+        behaviour.contradicting = contradict
+        behaviour.repeated = repeated
+        behaviour.outage = outage
+        behaviour.seed = seed
         if decline.reduce(0, { $0 + $1.share }) > 1 {
             throw Failure.usage("--decline: give shares of at most 1 in all")
         }

@@ -20,11 +20,11 @@ struct IssuerCommand: AsyncParsableCommand {
     @Option(help: "Where to listen, as HOST:PORT; port 0 = any (default: as in the cluster).") var listen: CardAddress?
 
     func run() async throws {
-        let (workspace, (network, usual, _)) = (options.workspace, try options.chosen())
+        let workspace = options.workspace
+        let (network, usual, _) = try options.chosen()
         guard let address = listen ?? usual else { throw Failure.usage("give --listen HOST:PORT") }
-        let (name, cluster) = (
-            Certificates.issuerName(of: network), try TopologyFile.topology(path: workspace.topologyFile).cluster
-        )
+        let name = Certificates.issuerName(of: network)
+        let cluster = try TopologyFile.topology(path: workspace.topologyFile).cluster
         try await onThread { try workspace.certifyIssuer(of: network) }
         _ = try Access.identity(name, workspace)
         try await untilInterrupted {

@@ -33,7 +33,8 @@ struct CalendarCommand: ParsableCommand {
         let now = Clocks.wall()
         var changed = calendar
         change(&changed.overrides, calendar.usualDays(at: now))
-        let (first, next) = (calendar.openDays(at: now).lowerBound, changed.openDays(at: now).lowerBound)
+        let first = calendar.openDays(at: now).lowerBound
+        let next = changed.openDays(at: now).lowerBound
         guard mayClose || next <= first else {
             throw Failure(
                 .notAllowed,
@@ -84,7 +85,8 @@ struct CalendarShow: AsyncParsableCommand {
         let client = try location.workspace.admin.asRegulator()
         defer { client.close() }
         let calendar = try await client.cluster().topology.calendar
-        let (today, overrides) = (calendar.day(at: Clocks.wall()), calendar.overrides)
+        let today = calendar.day(at: Clocks.wall())
+        let overrides = calendar.overrides
         var shards: [Result.Shard] = []
         for shard in client.clearingShards {
             shards.append(.init(id: shard, openDays: Self.days(try await client.openDays(of: shard))))

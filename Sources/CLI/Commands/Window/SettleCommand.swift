@@ -54,7 +54,8 @@ struct SettleCommand: AsyncParsableCommand {
         }
         try OutputFile.requireWritable(file, flag: "file")
         var settler = Settler(location.workspace.admin)
-        (settler.file, settler.timeout) = (file, timeout.duration)
+        settler.file = file
+        settler.timeout = timeout.duration
         settler.note = { Terminal.note($0) }
         settler.confirms = { difference in
             if difference.digestText == confirm?.lowercased() { return true }
@@ -127,7 +128,9 @@ private struct SettledWindow: Output {
     let difference: CentralBank.Difference?
 
     init(_ settlement: Settlement, _ booking: CentralBank.Booking) {
-        (window, digest, inDefault) = (settlement.window, settlement.digestText, booking.inDefault)
+        window = settlement.window
+        digest = settlement.digestText
+        inDefault = booking.inDefault
         difference = booking.difference
         payments = difference == nil ? settlement.sums.reduce(0) { $0 + $1.debitCount } : nil
         participants = difference?.positions.count ?? settlement.rows.count

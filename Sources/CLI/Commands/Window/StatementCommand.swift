@@ -56,7 +56,8 @@ struct StatementOptions: ParsableArguments {
             return found
         }
         if past.isExpired, let archived = try await archived(participant, client) { return archived }
-        let (sums, booked) = (past.collected.sums, row.map { $0.debitCount + $0.creditCount } ?? 0)
+        let sums = past.collected.sums
+        let booked = row.map { $0.debitCount + $0.creditCount } ?? 0
         throw Failure(
             past.isExpired ? .expired : .booksDiffer,
             "the closed window has \(booked) payments of participant \(participant), and the shards have sent "

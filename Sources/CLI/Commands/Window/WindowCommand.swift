@@ -271,7 +271,8 @@ struct WindowCutOff: AsyncParsableCommand {
         let client = try workspace.admin.asOperator()
         defer { client.close() }
         let before = try await client.windows()
-        let (window, waiting) = (before.open, before.open.rawValue - before.settled.rawValue - 1)
+        let window = before.open
+        let waiting = before.open.rawValue - before.settled.rawValue - 1
         // After a loss the directory takes some more cut-offs, but the difference needs them.
         let reply = waiting + 1 < Limits.unsettledWindows ? try await client.windows(.cutOff(window.next)) : nil
         guard let reply, reply.result != .backlog else {

@@ -55,10 +55,15 @@ extension Exchange {
         let format = try reader.u8()
         guard format == Self.format else { throw WireError.invalid(field: "exchange format", value: UInt64(format)) }
         self.init(try id())
-        (due, since, closed) = try (time(), time(), Int64(bitPattern: reader.u64()))
+        due = try time()
+        since = try time()
+        closed = try Int64(bitPattern: reader.u64())
         passedOn = try (reader.u64(), reader.u64())
-        (declineReason, blocker, tries) = try (outcome(), Blocker(rawValue: reader.u8()), reader.u8())
-        (sourceLeg, destinationLeg) = try (leg(), leg())
+        declineReason = try outcome()
+        blocker = try Blocker(rawValue: reader.u8())
+        tries = try reader.u8()
+        sourceLeg = try leg()
+        destinationLeg = try leg()
         repayment = try record().map {
             try Repayment(record: $0, cause: id(), attempt: reader.u64(), rejection: outcome(), nextDay: reader.id())
         }

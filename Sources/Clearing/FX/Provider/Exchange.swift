@@ -178,7 +178,9 @@ extension Repayment {
         after last: Repayment?
     ) {
         let last = last?.cause == cause ? last : nil
-        (self.cause, attempt, nextDay) = (cause, last.map { $0.attempt + 1 } ?? 0, last?.nextDay ?? max(cause.day, day))
+        self.cause = cause
+        attempt = last.map { $0.attempt + 1 } ?? 0
+        nextDay = last?.nextDay ?? max(cause.day, day)
         let mixed = [cause.parties, cause.dayAndSequence, attempt].reduce(0 as UInt64) { sum, word in
             var random = SeededRandom(seed: sum ^ word)
             return random.next()
@@ -195,7 +197,8 @@ extension Repayment {
         var payout = Instruction(
             id: id, kind: .payout, amount: amount, currency: source.currency, creditor: refund.creditor)
         payout.creditorAccount = refund.creditorAccount
-        (payout.agreement, payout.reference) = (source.id.parties, source.id.dayAndSequence)
+        payout.agreement = source.id.parties
+        payout.reference = source.id.dayAndSequence
         record = payout
     }
 }
@@ -205,7 +208,8 @@ extension Instruction {
     var repaid: TransactionID? {
         if let refund { return refund.original }
         var source = TransactionID.none
-        (source.parties, source.dayAndSequence) = (agreement, reference)
+        source.parties = agreement
+        source.dayAndSequence = reference
         return kind == .payout && !needsAuthorisation && source.debtor == creditor ? source : nil
     }
 }

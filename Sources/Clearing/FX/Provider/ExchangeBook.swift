@@ -44,7 +44,10 @@ package struct ExchangeBook {
         _ store: any ExchangeStore, currencies: [ParticipantID: UInt16] = [:], rates: RateTable = RateTable(),
         at now: WallTime
     ) {
-        (self.store, self.currencies, self.rates, self.now) = (store, currencies, rates, now)
+        self.store = store
+        self.currencies = currencies
+        self.rates = rates
+        self.now = now
     }
 
     /// The steps that are due. Each comes again until the book has its result.
@@ -122,7 +125,8 @@ package struct ExchangeBook {
         var leg = exchange[keyPath: key] ?? Exchange.Leg(payment: line.payment.with(.payment))
         // A final outcome never changes, unless it is lost.
         guard leg.isOpen, leg.outcome != line.decision.outcome else { return }
-        (leg.outcome, leg.decidedAt) = (line.decision.outcome, line.decision.ledgerTime)
+        leg.outcome = line.decision.outcome
+        leg.decidedAt = line.decision.ledgerTime
         exchange[keyPath: key] = leg
         if exchange.blocker != .lost { exchange.blocker = nil }
         try save(exchange)
@@ -186,11 +190,13 @@ package struct ExchangeBook {
             guard var leg = exchange[keyPath: key], leg.outcome == .accepted else { continue }
             while let (position, refund) = try store.refund(of: leg.payment, after: leg.counted) {
                 leg.refunded += refund.amount
-                (leg.counted, leg.refundDay) = (position, max(leg.refundDay, refund.id.day))
+                leg.counted = position
+                leg.refundDay = max(leg.refundDay, refund.id.day)
             }
             exchange[keyPath: key] = leg
         }
-        (exchange.due, exchange.tries) = (now, 0)
+        exchange.due = now
+        exchange.tries = 0
         exchange.since = exchange.state.needsAttention ? exchange.since ?? now : nil
         try store.save(exchange)
     }
@@ -202,7 +208,8 @@ package struct ExchangeBook {
     ///
     /// - Parameter forks: of all shards together, so that no step relies on a leg that is lost too.
     package func forget(_ known: Exchange, after forks: [Fork], in slots: SlotMap) throws {
-        var (exchange, isLost) = (known, false)
+        var exchange = known
+        var isLost = false
         for key in [\Exchange.sourceLeg, \.destinationLeg] {
             guard let leg = exchange[keyPath: key], leg.outcome != nil,
                 forks.contains(where: { $0.shard == slots.route(leg.payment.id) && $0.time < leg.decidedAt })
@@ -257,7 +264,8 @@ package struct ExchangeBook {
             exchange.destinationLeg?.outcome = source.outcome == .accepted ? .accepted : .voided
         }
         if let debt = exchange.debt { exchange.closed += Int64(debt.amount) * (exchange.state == .owed ? 1 : -1) }
-        (exchange.repayment, exchange.blocker) = (nil, nil)
+        exchange.repayment = nil
+        exchange.blocker = nil
         try save(exchange)
     }
 

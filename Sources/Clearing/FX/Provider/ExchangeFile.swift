@@ -47,7 +47,8 @@ package final class ExchangeFile: ExchangeStore {
     /// Opens the file. An empty file means a new provider.
     package init(path: String) throws {
         try Self.require(path)
-        (self.path, database) = (path, try SQLite(path: path, setUp: Self.setUp))
+        self.path = path
+        database = try SQLite(path: path, setUp: Self.setUp)
     }
 
     private static func require(_ path: String) throws {

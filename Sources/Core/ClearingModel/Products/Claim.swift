@@ -45,9 +45,8 @@ public struct Claim: Hashable, Sendable {
     ///
     /// - Parameter time: the ledger time of the claim.
     public func acceptBy(claimedAt time: WallTime, in calendar: ClearingCalendar) -> UInt32 {
-        let (end, start) = (
-            time.rawValue / 1_000 + 100 * UInt64(hold), calendar.start(of: payment.day).rawValue / 1_000
-        )
+        let end = time.rawValue / 1_000 + 100 * UInt64(hold)
+        let start = calendar.start(of: payment.day).rawValue / 1_000
         // 0 would mean no limit.
         return end > start ? UInt32(clamping: end - start) : 1
     }
@@ -71,7 +70,8 @@ extension Instruction {
         var record = Instruction(id: id, kind: .claim, amount: 0, currency: 0, creditor: .none)
         record.relatedID = claim.payment
         record[Claim.holdField] = claim.hold
-        (record.merchant, record.reference) = (claim.bill.merchant.rawValue, claim.bill.number)
+        record.merchant = claim.bill.merchant.rawValue
+        record.reference = claim.bill.number
         return record
     }
 
@@ -89,7 +89,8 @@ extension Instruction {
         about payment: TransactionID, to merchant: MerchantID, acceptBy: UInt32, from sender: ParticipantID
     ) -> Instruction {
         var record = Instruction(id: payment, kind: .inquiry, amount: 0, currency: 0, creditor: sender)
-        (record.merchant, record.acceptBy) = (merchant.rawValue, acceptBy)
+        record.merchant = merchant.rawValue
+        record.acceptBy = acceptBy
         return record
     }
 

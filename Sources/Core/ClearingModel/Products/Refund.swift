@@ -39,7 +39,8 @@ extension Instruction {
             id: id, kind: .refund, amount: amount, currency: original.currency, creditor: original.id.debtor)
         record.relatedID = original.id
         record[Refund.originalAmountField] = original.amount
-        (record.debtorAccount, record.creditorAccount) = (original.creditorAccount, original.debtorAccount)
+        record.debtorAccount = original.creditorAccount
+        record.creditorAccount = original.debtorAccount
         return record
     }
 

@@ -86,7 +86,8 @@ extension Replicas {
         base.first = base.checkpoint.next
         if let gap = log.missing(of: group.shard, from: base.first).last {
             guard let later = checkpoints.last(where: { $0 >= gap.through }) else { return nil }
-            (base.checkpoint, base.first) = (later, min(max(opening, gap.through.next), later.next))
+            base.checkpoint = later
+            base.first = min(max(opening, gap.through.next), later.next)
         }
         guard let shard = group.clearing else { return base }
         guard shard.missingRunRecords == 0, shard.hasTriedBackfill || missingEntries(of: shard).isEmpty else {
@@ -100,7 +101,8 @@ extension Replicas {
     fileprivate func readEntries(after index: LogIndex, into reply: BackupReply, then: @escaping (BackupReply) -> Void)
     {
         var reply = reply
-        let (applied, shard) = (reply.applied, reply.applied.shard)
+        let applied = reply.applied
+        let shard = reply.applied.shard
         guard index < applied.index else {
             if index == applied.index { reply.previous = applied }
             return then(reply)
@@ -110,7 +112,8 @@ extension Replicas {
         let readFollowing: EntryReader = { [unowned self] previous, _ in
             if let entry = previous.first {
                 let header = entry.kind == .data ? EntryHeader.peek(entry.payload.bytes) : nil
-                (reply.previous.term, reply.previous.ledgerTime) = (entry.term, header?.ledgerTime ?? .zero)
+                reply.previous.term = entry.term
+                reply.previous.ledgerTime = header?.ledgerTime ?? .zero
             }
             let respond: EntryReader = { entries, _ in
                 reply.term = entries.first?.term ?? .zero

@@ -57,7 +57,8 @@ extension Copies {
 
     func receive(_ request: RepairRequest, from node: NodeID) {
         var request = request
-        let (shard, from) = (request.shard, request.range.from)
+        let shard = request.shard
+        let from = request.range.from
         guard let group = replicas.groups[shard] else { return }
         // The limit is computed now, not after the read. By then a snapshot may have replaced the entries that are
         // being read.
@@ -75,7 +76,8 @@ extension Copies {
     /// Sends a peer the entries that the log has read. The range is already limited to entries that this node had
     /// applied.
     func respond(_ request: RepairRequest, _ entries: [RaftEntry], to node: NodeID) {
-        let (shard, range) = (request.shard, request.range)
+        let shard = request.shard
+        let range = request.range
         let given = entries.prefix(RepairReply.maximumEntries).filter { $0.index <= range.through }
         let isElsewhere = given.isEmpty && range.from < range.through
         let next = isElsewhere ? replicas.log.firstReadable(of: shard, from: range.from.next) : nil

@@ -11,7 +11,8 @@ import SuanpanWire
 /// The checkpoint arrives like a snapshot, and the runs like those of a peer. They come last, because a run counts only
 /// when the ledger has reached its end.
 final class RestoreTarget: NodePart {
-    private static let (longestWait, timeout) = (MonotonicTime.Span.seconds(1), MonotonicTime.Span.seconds(30))
+    private static let longestWait = MonotonicTime.Span.seconds(1)
+    private static let timeout = MonotonicTime.Span.seconds(30)
 
     private struct Session {
         let request: RestoreRequest
@@ -51,7 +52,8 @@ final class RestoreTarget: NodePart {
             let (sent, bytes) = try SnapshotChunk.decode(&reader)
             var chunk = sent
             if chunk.offset == 0 { snapshotID = context.token() }
-            (chunk.shard, chunk.id) = (group.shard, snapshotID)
+            chunk.shard = group.shard
+            chunk.id = snapshotID
             snapshotReceiver.receive(chunk, bytes, from: me, ReplyAddress.nobody.connection)
         case .entries(let index):
             let entries = try Piece.entries(in: request.bytes, after: index, term: request.term)
@@ -69,7 +71,8 @@ final class RestoreTarget: NodePart {
 
     /// The replica that waits for this restore. If there is none, the request is refused.
     private func replica(for request: RestoreRequest, _ address: ReplyAddress) -> Group? {
-        let (shard, group) = (request.end.shard, replicas.groups[request.end.shard])
+        let shard = request.end.shard
+        let group = replicas.groups[request.end.shard]
         if phase != .running || replicas.isDiskFull {
             replicas.refuse(address, shard: .directory, replicas.isDiskFull ? .diskFull : .unavailable)
         } else if request.node != me.node || request.epoch != context.map.epoch

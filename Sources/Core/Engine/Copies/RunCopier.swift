@@ -80,7 +80,9 @@ final class RunCopier: NodePart {
             guard let shard = names.first.flatMap({ replicas.groups[$0.shard]?.clearing }) else { return }
             for kind in RunKind.allCases { shard.runs(kind).adopt(names) }
         case .runRequest:
-            let (token, name, first) = (try reader.u64(), try RunName(decoding: &reader), Int(try reader.u32()))
+            let token = try reader.u64()
+            let name = try RunName(decoding: &reader)
+            let first = Int(try reader.u32())
             let count = try reader.count("blocks of a run", atMost: RunRepair.blocksAtOnce)
             replicas.runs.read(first..<first + count, of: name) { [unowned self] blocks in
                 links.sendFrame(.runReply, to: node) {
@@ -89,7 +91,8 @@ final class RunCopier: NodePart {
                 }
             }
         default:
-            let (token, blocks) = (try reader.u64(), try reader.raw(reader.left))
+            let token = try reader.u64()
+            let blocks = try reader.raw(reader.left)
             guard fetch.asked == node, token == self.token, let repair = replicas.runs.repair else { return }
             budget.spend(blocks.count, rate: replicas.copyRate, now: now)
             context.metrics.fetchedRunBytes += UInt64(blocks.count)

@@ -57,7 +57,8 @@ struct ClientReach {
         if missed.count <= heard.count || age >= Self.longestRetreat { missed = [] }
         let stuck = Set(redirected.filter { heard[$0] == nil })
         guard !isUnreached, stuck.count > heard.count, stuck.count > 1 || age >= Self.loneInterval else { return }
-        (missed, missedAt) = (stuck, now)
+        missed = stuck
+        missedAt = now
     }
 }
 

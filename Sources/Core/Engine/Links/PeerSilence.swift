@@ -46,7 +46,8 @@ package struct PeerSilence: Sendable {
     /// The silence is over.
     private mutating func remember(_ now: MonotonicTime) {
         if now >= memoryEnds {
-            (longestBefore, longest) = (longest, .zero)
+            longestBefore = longest
+            longest = .zero
             memoryEnds = now + Self.memory
         }
         longest = max(longest, silence)

@@ -47,7 +47,8 @@ struct Batching {
             acceptedAt = now
             if hadUndecided, now >= pausedUntil { loadedUntil = now + Self.memory }
         }
-        (accepted.iteration, hadUndecided) = (records, undecided > 0)
+        accepted.iteration = records
+        hadUndecided = undecided > 0
         if isTick {
             if let tickedAt, now - tickedAt > Limits.tickInterval * 3 { starvedUntil = now + Self.memory * 2 }
             tickedAt = now < loadedUntil ? now : nil
@@ -58,7 +59,8 @@ struct Batching {
             guard isTick, !awaitsRound else { return false }
             if records > accepted.round { judgeWait(now, gathered: records - accepted.round) }
         }
-        (accepted.round, roundBegan) = (records, now)
+        accepted.round = records
+        roundBegan = now
         return true
     }
 
@@ -66,6 +68,10 @@ struct Batching {
     private mutating func judgeWait(_ now: MonotonicTime, gathered: UInt64) {
         let isUseless = gathered < Limits.tickRecords && (now - acceptedAt) * 2 >= Limits.tickInterval
         uselessWaits = isUseless ? uselessWaits + 1 : 0
-        if uselessWaits == Self.uselessLimit { (loadedUntil, pausedUntil, uselessWaits) = (now, now + Self.pause, 0) }
+        if uselessWaits == Self.uselessLimit {
+            loadedUntil = now
+            pausedUntil = now + Self.pause
+            uselessWaits = 0
+        }
     }
 }

@@ -66,7 +66,8 @@ extension Payments {
             found.append(Blocker(.creditsDelayed, "credits to \(named(silent)) are not confirmed", do: network))
         }
         if windowWatch.isLate(shard, now: now) {
-            let (window, awaited) = (shard.ledger.closedThrough.next, named(shard.ledger.awaitedShards))
+            let window = shard.ledger.closedThrough.next
+            let awaited = named(shard.ledger.awaitedShards)
             found.append(
                 Blocker(.windowNotClosing, "window \(window) cannot close without credits of \(awaited)", do: network))
         }
@@ -76,7 +77,8 @@ extension Payments {
     /// Whether a payment is long overdue, although this leader has had the time to end it.
     private func hasStoppedTimeouts(_ leader: ShardLeader) -> Bool {
         guard now - (leader.group.leaderSince ?? now) >= WindowWatch.timeout else { return false }
-        let (time, timeout) = (leader.timeOfDeadlines().rawValue, WindowWatch.timeout.nanoseconds / 1_000)
+        let time = leader.timeOfDeadlines().rawValue
+        let timeout = WindowWatch.timeout.nanoseconds / 1_000
         return time > timeout && !leader.ledger.overdue(at: WallTime(time - timeout), atMost: 1).isEmpty
     }
 

@@ -70,7 +70,8 @@ extension ClearingShard {
             waitsFor: ledger.awaitedShards)
         let authority = connection.authority
         if authority.isOverseer { page.next = ledger.nextOrdinal }
-        (page.epoch, page.epochWindow) = (ledger.epoch, ledger.epochStarts.last?.window ?? .zero)
+        page.epoch = ledger.epoch
+        page.epochWindow = ledger.epochStarts.last?.window ?? .zero
         let window = request.window
         guard window > .zero else { return page }
         guard let report = request.isCumulative ? ledger.cumulativeReport(through: window) : ledger.report(of: window)
@@ -98,7 +99,8 @@ extension ClearingShard {
     /// The credit streams to and from this shard that the ledger has halted.
     fileprivate var haltedCredits: [NodeStatus.StoppedCredits] {
         ledger.haltedStreams.map { stream in
-            let (source, destination) = (stream.source, stream.destination)
+            let source = stream.source
+            let destination = stream.destination
             let last = destination == shard ? ledger.incomingCursor(from: source) : ledger.confirmed(by: destination)
             return NodeStatus.StoppedCredits(
                 from: source, to: destination, why: "from batch \(last.number.next) on (\(stream.reason))")

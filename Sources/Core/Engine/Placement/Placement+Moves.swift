@@ -32,7 +32,8 @@ extension Placement {
 
     /// Takes the first step that fits, and that Raft allows now.
     private func step(_ group: Group) {
-        let (members, wanted) = (group.raft.membership, group.wanted)
+        let members = group.raft.membership
+        let wanted = group.wanted
         func connected(_ node: NodeID) -> ReplicaID? { links.peer(node)?.replica }
         func propose(_ changes: [MembershipChange]) -> Bool {
             changes.contains { change in

@@ -27,7 +27,8 @@ struct Removal: WireStruct {
 extension Placement {
     /// A replica that is still at work ignores the removal, because the leader repeats it.
     func receive(_ removal: Removal, from node: NodeID) {
-        let (shard, head) = (removal.shard, removal.head)
+        let shard = removal.shard
+        let head = removal.head
         guard phase == .running, let group = replicas.groups[shard], !replicas.wants(shard),
             !head.membership.contains(me), head.index > .zero,
             head.index >= max(group.commit, replicas.log.checkpoints(of: shard).first?.index ?? .zero), !group.isLeader,

@@ -50,7 +50,8 @@ extension Placement {
         var report = ReplicaReport(shard: group.shard)
         report.applied = group.applied
         if let shard = group.clearing, !group.lacksState {
-            let (ledger, runs) = (shard.ledger, [shard.idRuns, shard.refundRuns])
+            let ledger = shard.ledger
+            let runs = [shard.idRuns, shard.refundRuns]
             let records = ledger.nextOrdinal.rawValue - ledger.firstKept(.ids).rawValue
             report.diskBytes = runs.reduce(records * Self.recordBytes) { $0 + $1.diskBytes }
             report.memoryBytes = runs.reduce(Self.replicaBytes) { $0 + UInt64($1.filterBytes) }
@@ -69,7 +70,8 @@ extension Placement {
             report.progress = .unfit
         }
         guard group.isReady else { return report }
-        let (newest, committed) = (group.raft.membership, group.raft.committedMembership)
+        let newest = group.raft.membership
+        let committed = group.raft.committedMembership
         report.leadsIn = group.raft.term
         report.voters = newest.voters.filter(committed.isVoter)
         let members = newest.members + committed.members.filter { !newest.contains($0) }

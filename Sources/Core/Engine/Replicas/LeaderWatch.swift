@@ -57,7 +57,8 @@ final class LeaderWatch: NodePart {
         guard reportedLeaderless != nil || now - first >= .seconds(5) else { return }
         let members = Set(groups.flatMap(\.memberNodes))
         let away = links.peers.filter { !$0.isConnected && members.contains($0.node) }
-        let (shards, nodes) = (groups.map(\.shard), away.map(\.node))
+        let shards = groups.map(\.shard)
+        let nodes = away.map(\.node)
         if let reportedLeaderless, reportedLeaderless.shards == shards, reportedLeaderless.nodes == nodes,
             now - reportedLeaderless.at < .seconds(60)
         {

@@ -95,7 +95,10 @@ extension Replicas {
     func retryRead(of group: Group) -> MonotonicTime.Span {
         guard group.stuckSince != nil || group.readFailedAt != nil else { return MonotonicTime.Span(nanoseconds: 0) }
         // The entries of a failed read may be applied by now, from another read or from a snapshot.
-        if group.applied >= group.commit { (group.stuckSince, group.readFailedAt) = (nil, nil) }
+        if group.applied >= group.commit {
+            group.stuckSince = nil
+            group.readFailedAt = nil
+        }
         if let failed = group.readFailedAt, now - failed >= .seconds(1) { group.resumeApply() }
         return group.stuckSince.map { now - $0 } ?? MonotonicTime.Span(nanoseconds: 0)
     }

@@ -25,7 +25,8 @@ extension Replicas {
     /// Lets a shard's sorted runs follow its ledger. Call it in every tick, and after the ledger has changed.
     func updateRuns(of shard: ClearingShard) {
         guard !shard.group.lacksState else { return }
-        let (group, ledger) = (shard.group, shard.ledger)
+        let group = shard.group
+        let ledger = shard.ledger
         let logged = (shard.logged.next, ledger.memtables[ledger.memtables.count - 1].from, group.applied)
         // The second condition copies the replica, which an idle shard must not pay for.
         if logged != shard.logged, group.raft.durableIndex >= shard.logged.nextAt { shard.logged = logged }

@@ -97,7 +97,8 @@ extension Replicas {
 
     /// Makes a shard's ledger from its checkpoint, or an empty ledger if there is no checkpoint.
     private func restore(_ shard: ShardID, from checkpoint: LoadedCheckpoint?) throws(CheckpointError) -> GroupLedger {
-        let (topology, options) = (context.configuration.topology, context.configuration.ledgerOptions)
+        let topology = context.configuration.topology
+        let options = context.configuration.ledgerOptions
         switch (shard.isDirectory, checkpoint) {
         case (true, let checkpoint?):
             return .directory(

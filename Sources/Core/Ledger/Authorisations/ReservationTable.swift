@@ -185,7 +185,8 @@ final class ReservationTable {
         if new > state.pointee.mask { state.pointee.mask = state.pointee.mask * 2 + 1 }
         let old = new & state.pointee.mask >> 1
         var number = buckets[old]
-        (buckets[old], buckets[new]) = (-1, -1)
+        buckets[old] = -1
+        buckets[new] = -1
         state.pointee.bucketCount += 1
         while number >= 0 {
             let row = rows + Int(number)

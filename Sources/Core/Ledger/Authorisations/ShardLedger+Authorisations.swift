@@ -154,7 +154,8 @@ extension ShardLedger {
         case .accept, .reject:
             if ordinal % 16 == 0 { respondedSample.append(reservation.ordinal) }
             if outcome == .debtorTimeout || outcome == .creditorTimeout { break }
-            (party.pointee.lastResponse, party.pointee.nextProbe) = (ordinal, 0)
+            party.pointee.lastResponse = ordinal
+            party.pointee.nextProbe = 0
         default: break
         }
     }
@@ -168,7 +169,8 @@ extension ShardLedger {
         guard record.error == nil, record.act == .accept || record.act == .reject,
             let party = record.authoriser.flatMap({ accounts.slot(of: $0) })
         else { return }
-        (accounts.parties.base[party].lastResponse, accounts.parties.base[party].nextProbe) = (ordinal, 0)
+        accounts.parties.base[party].lastResponse = ordinal
+        accounts.parties.base[party].nextProbe = 0
     }
 
     // MARK: Counts

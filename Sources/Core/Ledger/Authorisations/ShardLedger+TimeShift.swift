@@ -5,7 +5,8 @@ extension ShardLedger {
         // 0 and the largest number stand for "none".
         func moved(_ time: UInt64) -> UInt64 { UInt64(min(max(Int128(time) + Int128(shift), 1), 1 << 63)) }
         reservations.moveDeadlines { reservation in
-            let (record, deadline) = (reservation.record, moved(reservation.deadline))
+            let record = reservation.record
+            let deadline = moved(reservation.deadline)
             guard record.acceptBy != 0 else { return deadline }
             // `acceptBy` is a time of day, and no duration.
             return min(deadline, calendar.start(of: record.id.day).rawValue + UInt64(record.acceptBy) * 1_000)

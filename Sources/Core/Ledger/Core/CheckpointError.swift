@@ -33,7 +33,8 @@ extension CheckpointError {
     static func checkHead(
         _ reader: inout WireReader, shard: ShardID, shardCount: Int, cluster: ClusterID
     ) throws(CheckpointError) {
-        var (schema, isForeign) = (UInt16(0), false)
+        var schema = UInt16(0)
+        var isForeign = false
         do throws(WireError) {
             schema = try reader.u16()
             let found = (try reader.u16(), try reader.u32(), try reader.u64(), try reader.u64())

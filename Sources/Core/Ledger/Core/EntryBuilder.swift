@@ -92,7 +92,8 @@ package struct EntryBuilder: ~Copyable {
             slab.zeros(EntryHeader.size)
             sections.bytes.removeAll(keepingCapacity: true)
             facts.removeAll(keepingCapacity: true)
-            (recordCount, sectionCount) = (0, 0)
+            recordCount = 0
+            sectionCount = 0
         }
         let header = EntryHeader(
             recordCount: recordCount, ledgerTime: ledgerTime, firstOrdinal: firstOrdinal, sectionBytes: sections.count,

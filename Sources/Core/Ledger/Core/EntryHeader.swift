@@ -118,7 +118,8 @@ extension EntryHeader {
         guard flags & ~flushFlag == 0 else { throw .unknownFlags(flags) }
         let windows = WindowState(open: WindowID(load(36, UInt32.self)), settled: WindowID(load(40, UInt32.self)))
         guard windows.isPossible else { throw .windows(windows) }
-        let (factCount, horizon) = (Int(load(44, UInt32.self)), load(56, UInt64.self))
+        let factCount = Int(load(44, UInt32.self))
+        let horizon = load(56, UInt64.self)
         guard factCount <= recordCount else { throw .fact(recordCount) }
         guard horizon <= firstOrdinal else { throw .horizon(horizon) }
         return EntryHeader(

@@ -41,7 +41,9 @@ struct RecordContext {
     /// Whether a record is a plain payment, and `Instruction.error` finds nothing wrong with it.
     @inline(__always)
     func isPlainPayment(_ record: RecordView) -> Bool {
-        let (id, related, kind) = (record.id, record.relatedID, record.kindCode)
+        let id = record.id
+        let related = record.relatedID
+        let kind = record.kindCode
         let authorisation = UInt16(record.authorisedBy.rawValue) | record.timeoutOrReason
         return related.parties | related.dayAndSequence == 0 && !id.isNote
             && (authorisation == 0 || hasValidAuthorisation(record)) && kind < 64

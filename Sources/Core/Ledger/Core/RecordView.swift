@@ -31,7 +31,8 @@ struct RecordView {
     @inline(__always)
     private func bodyWord(_ i: Int) -> UInt64 {
         let word = UInt64(littleEndian: base.loadUnaligned(fromByteOffset: i &* 8, as: UInt64.self))
-        let (act, timeoutOrReason): (UInt64, UInt64) = (0x00E0_0000_0000_0000, 0xFFFF_0000_0000_0000)
+        let act: UInt64 = 0x00E0_0000_0000_0000
+        let timeoutOrReason: UInt64 = 0xFFFF_0000_0000_0000
         return word & ~(i == 5 ? act : i == 6 ? timeoutOrReason : 0)
     }
 
@@ -54,7 +55,8 @@ struct RecordView {
     fileprivate static func haveSameBody(_ one: Instruction, _ other: Instruction) -> Bool {
         withUnsafePointer(to: one) { one in
             withUnsafePointer(to: other) { other in
-                let (one, other) = (RecordView(0, of: one), RecordView(0, of: other))
+                let one = RecordView(0, of: one)
+                let other = RecordView(0, of: other)
                 var difference: UInt64 = 0
                 for i in firstBodyWord..<Instruction.size / 8 { difference |= one.bodyWord(i) ^ other.bodyWord(i) }
                 return difference == 0

@@ -115,7 +115,8 @@ package struct EntryView {
             try EntrySection.check(type: type, body: body)
         }
         if let error { throw error }
-        var (facts, next) = (view.facts, 0)
+        var facts = view.facts
+        var next = 0
         for position in 0..<header.factCount {
             let fact = facts.take()
             guard (next..<header.recordCount).contains(Int(fact.record)), fact.isValid(horizon: header.horizon) else {

@@ -79,7 +79,10 @@ extension ShardLedger {
             return
         }
         // A page from a node that is behind has an old calendar. With it, a day that operators hold open would close.
-        if update.newest >= newestDirectory { (newestDirectory, calendar) = (update.newest, update.calendar) }
+        if update.newest >= newestDirectory {
+            newestDirectory = update.newest
+            calendar = update.calendar
+        }
         learn(update.secret)
         let known = accounts.count
         for participant in update.participants { accounts.upsert(participant, shard: shard, slots: slots) }

@@ -93,14 +93,16 @@ extension ShardLedger {
     /// Sorts by permission and debtor, not by slot, because a restored replica may have other slots.
     private func sortedCaps(_ caps: CapUsage) -> [CapUsage.Row] {
         (0..<caps.rows.count).map { caps.rows[$0] }.sorted { a, b in
-            let (x, y) = (permissions.rows[Int(a.holder)].key, permissions.rows[Int(b.holder)].key)
+            let x = permissions.rows[Int(a.holder)].key
+            let y = permissions.rows[Int(b.holder)].key
             return x != y ? x < y : accounts.rows[Int(a.debtor)].id < accounts.rows[Int(b.debtor)].id
         }
     }
 
     private func encodeStreams(_ writer: inout WireWriter) {
         for other in 1...shardCount where other != Int(shard.rawValue) {
-            let (sent, received) = (outgoing[other], incoming[other])
+            let sent = outgoing[other]
+            let received = incoming[other]
             sent.last.encode(into: &writer)
             sent.confirmed.encode(into: &writer)
             received.cursor.encode(into: &writer)

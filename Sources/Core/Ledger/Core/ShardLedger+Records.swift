@@ -80,7 +80,8 @@ extension ShardLedger {
         let fingerprints = scratch.fingerprints.base
         let dayRows = scratch.dayRows.base
         let days = scratch.days
-        let (reader, horizon) = (index.reader, horizon.rawValue)
+        let reader = index.reader
+        let horizon = horizon.rawValue
         let finalSlots = scratch.finalSlots.base
         var finalCount = 0
         lookAhead(records, range, dayCount: dayCount, context.fingerprint)

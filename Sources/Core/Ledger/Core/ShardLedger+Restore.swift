@@ -7,7 +7,8 @@ extension ShardLedger {
         var reader = WireReader(state.bytes)
         defer { withExtendedLifetime(state) {} }
         try CheckpointError.checkHead(&reader, shard: shard, shardCount: shardCount, cluster: cluster)
-        var (retained, digest) = (0, UInt64(0))
+        var retained = 0
+        var digest = UInt64(0)
         do throws(WireError) {
             appliedIndex = try reader.id()
             appliedTerm = try reader.id()
@@ -41,7 +42,8 @@ extension ShardLedger {
     private func restoreIndex(_ reader: inout WireReader) throws(WireError) -> UInt64 {
         horizon = try reader.id()
         let digest = try reader.u64()
-        let (runRecords, cells) = (try reader.u32(), try reader.u32())
+        let runRecords = try reader.u32()
+        let cells = try reader.u32()
         guard runRecords == options.runRecords, cells == options.ceilings else {
             throw .invalid(field: "size of memtables or ceilings", value: UInt64(runRecords))
         }
@@ -100,9 +102,9 @@ extension ShardLedger {
                 throw .invalid(field: "business day", value: UInt64(number.rawValue))
             }
             let caps = Int(try reader.u32())
-            let (openedAt, first, end): (LogIndex, Ordinal, Ordinal) = (
-                try reader.id(), try reader.id(), try reader.id()
-            )
+            let openedAt: LogIndex = try reader.id()
+            let first: Ordinal = try reader.id()
+            let end: Ordinal = try reader.id()
             let isClosed = position < closed
             guard first <= min(end, nextOrdinal), isClosed ? end <= nextOrdinal : end.rawValue == Ordinal.count else {
                 throw .invalid(field: "ordinals of a day", value: first.rawValue)

@@ -39,7 +39,8 @@ package struct ShardRestore {
         let size = ledger.options.runRecords
         guard let memtable = memtables.last, left != (0, 0) else {
             guard reader.left >= Memtable.headBytes else { return false }
-            let (from, digest): (Ordinal, UInt64) = (try reader.id(), try reader.u64())
+            let from: Ordinal = try reader.id()
+            let digest: UInt64 = try reader.u64()
             left = (try reader.count("slots", atMost: size), try reader.count("refund rows", atMost: size))
             let follows = memtables.last.map { $0.from + size == from && $0.digest == digest }
             guard try reader.u64() == 0, from <= ledger.nextOrdinal, follows ?? (from <= ledger.horizon) else {

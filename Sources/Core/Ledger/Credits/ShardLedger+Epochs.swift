@@ -35,7 +35,8 @@ extension ShardLedger {
     /// A restore can bring a history back that lacks the cursor's epoch. It has then parted from this one somewhere in
     /// the epoch before.
     package func lastShared(with old: Epoch) -> EpochStart {
-        let (earlier, next) = (epochStarts.last { $0.epoch <= old } ?? .blank, epochStarts.first { $0.epoch > old })
+        let earlier = epochStarts.last { $0.epoch <= old } ?? .blank
+        let next = epochStarts.first { $0.epoch > old }
         guard earlier.epoch == old, let next else { return earlier }
         return next
     }
@@ -105,14 +106,16 @@ extension ShardLedger {
     /// all these windows together.
     func correct(by batch: CreditBatch, _ lines: [CreditLine]) {
         let source = Int(batch.source.rawValue)
-        let (reported, through) = (incoming[source].notifiedThrough, batch.notifiedThrough)
+        let reported = incoming[source].notifiedThrough
+        let through = batch.notifiedThrough
         var correction = CreditCorrection(source: batch.source)
         for row in 0..<accounts.funds.count {
             let participant = participant(inRow: row)
             guard participant > reported, participant <= through else { continue }
             let position = lines.partitionPoint { $0.participant < participant }
             let isPaid = position < lines.count && lines[position].participant == participant
-            let (old, new) = (incoming[source].received[row], isPaid ? lines[position].sum : CreditSum())
+            let old = incoming[source].received[row]
+            let new = isPaid ? lines[position].sum : CreditSum()
             guard old != new else { continue }
             incoming[source].received[row] = new
             let change = Int128(new.amount) - Int128(old.amount)

@@ -25,7 +25,10 @@ extension DirectoryLedger {
         }
         precondition(index > appliedIndex && term >= appliedTerm, "entries are applied in log order")
         precondition(view.header.ledgerTime > lastLedgerTime, "ledger time goes forward")
-        if term.epoch > appliedTerm.epoch { (recallsAfter, version) = (lastKeptVersion, .start(of: term.epoch)) }
+        if term.epoch > appliedTerm.epoch {
+            recallsAfter = lastKeptVersion
+            version = .start(of: term.epoch)
+        }
         appliedIndex = index
         appliedTerm = term
         lastLedgerTime = view.header.ledgerTime

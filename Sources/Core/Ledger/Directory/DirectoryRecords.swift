@@ -102,7 +102,9 @@ package struct DirectoryUpdate: WireStruct, Hashable {
         try coder.field(&through)
         try coder.field(&newest)
         try coder.check(after <= through && through <= newest, "directory version", through.rawValue)
-        var (participantCount, permissionCount, blockCount) = (participants.count, permissions.count, blocks.count)
+        var participantCount = participants.count
+        var permissionCount = permissions.count
+        var blockCount = blocks.count
         try coder.count(&participantCount, "participants", atMost: Limits.maximumParticipants)
         try coder.count(&permissionCount, "permissions", atMost: Limits.maximumPermissions)
         try coder.count(&blockCount, "blocks", atMost: Limits.maximumBlocks)

@@ -83,7 +83,9 @@ extension ShardLedger {
             shard: shard, position: position, hasMore: position + RecallPage.maximumRecords < all.count,
             version: directoryVersion, cursor: directoryCursor, newest: newestDirectory, calendar: calendar,
             records: Array(all.dropFirst(position).prefix(RecallPage.maximumRecords)))
-        (page.facts.windows, page.facts.secret, page.facts.blockRows) = (windowState, secret, blocks.rows.count)
+        page.facts.windows = windowState
+        page.facts.secret = secret
+        page.facts.blockRows = blocks.rows.count
         return page
     }
 }

@@ -177,7 +177,8 @@ package final class IndexPartition {
         }
         let page = UnsafeMutablePointer<IndexSlot>(bitPattern: entry & ~0xFFF)!
         let floor = floor.rawValue
-        var (used, dropped) = (0, 0)
+        var used = 0
+        var dropped = 0
         for at in 0..<Self.slotsPerPage where page[at].word != 0 {
             used &+= 1
             if page[at].isFinal(below: floor) { dropped &+= 1 }

@@ -74,9 +74,8 @@ package final class Memtable {
 
     /// The outcome codes of the final slots in a range of this memtable; 0 = the record wrote none.
     package func outcomes(_ range: Range<Ordinal>) -> [UInt8] {
-        let (start, end) = (
-            Int(range.lowerBound.rawValue - from.rawValue), Int(range.upperBound.rawValue - from.rawValue)
-        )
+        let start = Int(range.lowerBound.rawValue - from.rawValue)
+        let end = Int(range.upperBound.rawValue - from.rawValue)
         let known = UnsafeBufferPointer(start: codes.base, count: codes.count).prefix(end).dropFirst(start)
         return Array(known) + repeatElement(0, count: end - start - known.count)
     }

@@ -73,7 +73,8 @@ extension ShardLedger {
     }
 
     private func slot(_ key: IndexKey, of day: Day, in runs: RunFinder) -> IndexSlot? {
-        let (first, end) = (day.ordinals.lowerBound, min(day.ordinals.upperBound, border))
+        let first = day.ordinals.lowerBound
+        let end = min(day.ordinals.upperBound, border)
         guard first < end, let item = runs(.ids, key, first..<end) else { return nil }
         return IndexSlot(fingerprint: key.fingerprint, word: item.word)
     }
@@ -100,7 +101,8 @@ extension ShardLedger {
         guard horizon > .zero, let base = records.baseAddress else { return [] }
         var facts: [Fact] = []
         // The day of the last record. It has no ceilings here if it is not open, or has no slot below the horizon.
-        var (number, ceilings) = (BusinessDay?.none, Ceilings.Cells?.none)
+        var number = BusinessDay?.none
+        var ceilings = Ceilings.Cells?.none
         for position in 0..<records.count / Instruction.size {
             let record = RecordView(position, of: base)
             let id = record.id

@@ -14,7 +14,8 @@ extension ShardLedger {
         if record.amount > Limits.maximumAmount { return .amountOverLimit }
         guard let slot = accounts.slot(of: record.id.debtor) else { return .debtorUnknown }
         guard let agentSlot = accounts.slot(of: record.id.instructing) else { return .instructingUnknown }
-        let (owner, agent) = (accounts.rows[slot], accounts.rows[agentSlot])
+        let owner = accounts.rows[slot]
+        let agent = accounts.rows[agentSlot]
         if agent.rights & AccountRow.maySend == 0 { return .instructingSuspended }
         if agent.kind != ParticipantKind.settlementAgent.rawValue { return .noPermission }
         switch ParticipantKind(rawValue: owner.kind) {

@@ -33,8 +33,10 @@ extension ShardLedger {
         guard settledThrough <= last, last <= closedThrough else { return nil }
         var rows: [SettlementRow] = []
         for position in 0..<accounts.funds.count {
-            let (funds, slot) = (accounts.funds[position], Int(accounts.funds[position].slot))
-            var (net, due) = (funds.settled - Int128(funds.dues), funds.dues)
+            let funds = accounts.funds[position]
+            let slot = Int(accounts.funds[position].slot)
+            var net = funds.settled - Int128(funds.dues)
+            var due = funds.dues
             for window in ended where window.id <= last {
                 net += window.positions[slot]?.net ?? 0
                 due += window.gain(of: slot).due

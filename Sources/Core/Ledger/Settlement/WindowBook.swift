@@ -61,9 +61,13 @@ struct WindowBook: WireStruct {
         let result = result(of: operation)
         guard result == .done else { return result }
         switch operation {
-        case .cutOff(let window) where window > windows.open: (windows.open, cutOffAt) = (window, time)
+        case .cutOff(let window) where window > windows.open:
+            windows.open = window
+            cutOffAt = time
         case .settled(let window, let new, _) where window > windows.settled:
-            (windows.settled, digest, settledEpoch) = (window, new, epoch)
+            windows.settled = window
+            digest = new
+            settledEpoch = epoch
         case .schedule(let seconds): scheduleSeconds = seconds
         case .cutOff, .settled: break
         }
@@ -73,7 +77,8 @@ struct WindowBook: WireStruct {
     func reply(_ result: WindowReply.Result) -> WindowReply {
         var reply = WindowReply(
             result, windows: windows, digest: digest, scheduleSeconds: scheduleSeconds, cutOffAt: cutOffAt)
-        (reply.epoch, reply.settledEpoch) = (epoch, settledEpoch)
+        reply.epoch = epoch
+        reply.settledEpoch = settledEpoch
         return reply
     }
 

@@ -50,7 +50,8 @@ struct ShardCheckpoints {
     mutating func removeAll(_ disk: inout DiskRequests) {
         precondition(reader == nil && !isOpen && write == nil, "a checkpoint of shard \(shard) is in use")
         for info in infos { disk.emit(.remove(info.file), .background, .ignore) }
-        (infos, keptBefore) = ([], [])
+        infos = []
+        keptBefore = []
     }
 
     // MARK: - Writing

@@ -13,7 +13,10 @@ package struct SnapshotHead: Equatable, Sendable {
     package var chain: UInt64
 
     package init(index: LogIndex, term: Term, membership: Membership, chain: UInt64 = 0) {
-        (self.index, self.term, self.membership, self.chain) = (index, term, membership, chain)
+        self.index = index
+        self.term = term
+        self.membership = membership
+        self.chain = chain
     }
 
     /// Moves index, term and chain past the next entry.
@@ -22,7 +25,8 @@ package struct SnapshotHead: Equatable, Sendable {
             let product = (hash ^ word) &* 0x9E37_79B9_7F4A_7C15
             return product ^ product >> 32
         }
-        (index, term) = (entry.index, entry.term)
+        index = entry.index
+        term = entry.term
         chain = mixed(mixed(chain, entry.term.rawValue), UInt64(entry.payload.checksum))
     }
 }
@@ -45,8 +49,13 @@ package struct SnapshotChunk: WireStruct {
         shard: ShardID, id: UInt64, head: SnapshotHead, stateBytes: UInt64, indexBytes: UInt64, checksum: UInt32,
         offset: UInt64
     ) {
-        (self.shard, self.id, self.head, self.checksum, self.offset) = (shard, id, head, checksum, offset)
-        (self.stateBytes, self.indexBytes) = (stateBytes, indexBytes)
+        self.shard = shard
+        self.id = id
+        self.head = head
+        self.checksum = checksum
+        self.offset = offset
+        self.stateBytes = stateBytes
+        self.indexBytes = indexBytes
     }
 
     /// A receiver refuses larger snapshots. With the limits in `Limits`, a shard stays far below this size.

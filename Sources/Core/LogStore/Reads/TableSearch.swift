@@ -39,9 +39,11 @@ struct TableSearch {
         guard let first = refs.first, let last = refs.last else { return .failed }
         if let ref = refs.first(where: { $0.firstOrdinal <= ordinal && ordinal < $0.endOrdinal }) { return .found(ref) }
         if ordinal < first.firstOrdinal {
-            (rows, ordinals.end) = (rows.lowerBound..<window.lowerBound, first.firstOrdinal)
+            rows = rows.lowerBound..<window.lowerBound
+            ordinals.end = first.firstOrdinal
         } else {
-            (rows, ordinals.first) = (window.upperBound..<rows.upperBound, last.endOrdinal)
+            rows = window.upperBound..<rows.upperBound
+            ordinals.first = last.endOrdinal
         }
         steps += 1
         return rows.isEmpty ? .failed : .continues

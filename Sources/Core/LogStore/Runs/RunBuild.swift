@@ -87,7 +87,9 @@ final class RunBuild {
             build.perform(.syncDirectory) { build in
                 guard build.error == nil else { return build.state = .writing }
                 let run = Run(name, cluster: build.disk.cluster)
-                (run.header, run.filter, run.isSound) = (build.encoder.header, build.encoder.filter, true)
+                run.header = build.encoder.header
+                run.filter = build.encoder.filter
+                run.isSound = true
                 build.state = .durable(run)
             }
         }

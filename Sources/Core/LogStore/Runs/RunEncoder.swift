@@ -62,10 +62,17 @@ package final class RunEncoder {
     /// Adds items in any order. Their fingerprints are above those of all earlier calls.
     package func add(items unsorted: [UInt64]) {
         let kind = header.name.kind
-        let (words, tagMask, perPage) = (kind.words, kind.tagMask, kind.itemsPerPage)
-        let (header, reader, page) = (header, filter.reader, page)
-        var (number, count, added) = (pageNumber, pageCount, 0)
-        let (firstPage, homePages) = (header.firstPage, UInt64(header.homePages))
+        let words = kind.words
+        let tagMask = kind.tagMask
+        let perPage = kind.itemsPerPage
+        let header = header
+        let reader = filter.reader
+        let page = page
+        var number = pageNumber
+        var count = pageCount
+        var added = 0
+        let firstPage = header.firstPage
+        let homePages = UInt64(header.homePages)
         var sorted = Self.sorted(unsorted, kind)
         sorted.withUnsafeMutableBufferPointer { items in
             for at in stride(from: 0, to: items.count, by: words) {
@@ -79,10 +86,12 @@ package final class RunEncoder {
                 let home = firstPage &+ Int(truncatingIfNeeded: fingerprint.multipliedFullWidth(by: homePages).high)
                 while number < home || count == perPage {
                     completeBlock(number, count: count)
-                    (number, count) = (number + 1, 0)
+                    number = number + 1
+                    count = 0
                 }
                 Self.copy(item, to: page + 2 + count &* words, words)
-                (count, added) = (count &+ 1, added &+ 1)
+                count = count &+ 1
+                added = added &+ 1
                 let (piece, offset) = reader.place(of: fingerprint)
                 let memory = reader.pieces[piece] ?? filter.memory(of: piece).baseAddress!
                 let line = (memory + offset).assumingMemoryBound(to: UInt64.self)
@@ -90,7 +99,8 @@ package final class RunEncoder {
             }
             if !items.isEmpty { completeFilter(before: reader.place(of: items[items.count - words]).piece) }
         }
-        (pageNumber, pageCount) = (number, count)
+        pageNumber = number
+        pageCount = count
         self.header.count += added
         flush(before: pageNumber)
     }
@@ -98,7 +108,8 @@ package final class RunEncoder {
     package func finish() {
         while pageCount > 0 || pageNumber < header.firstPage + header.homePages {
             completeBlock(pageNumber, count: pageCount)
-            (pageNumber, pageCount) = (pageNumber + 1, 0)
+            pageNumber = pageNumber + 1
+            pageCount = 0
         }
         flush(before: pageNumber)
         completeFilter(before: filter.pieceCount)
@@ -120,7 +131,8 @@ package final class RunEncoder {
 
     private func completeFilter(before end: Int) {
         while nextFilterPiece < end {
-            let (memory, blocks) = (filter.memory(of: nextFilterPiece), filter.blocks(of: nextFilterPiece))
+            let memory = filter.memory(of: nextFilterPiece)
+            let blocks = filter.blocks(of: nextFilterPiece)
             for (position, number) in blocks.enumerated() {
                 format.seal(memory.baseAddress! + position * RunBlocks.size, number: number)
             }
@@ -133,21 +145,28 @@ package final class RunEncoder {
 
     @inline(__always)
     static func copy(_ item: UnsafePointer<UInt64>, to target: UnsafeMutablePointer<UInt64>, _ words: Int) {
-        (target[0], target[1]) = (item[0], item[1])
-        if words == 4 { (target[2], target[3]) = (item[2], item[3]) }
+        target[0] = item[0]
+        target[1] = item[1]
+        if words == 4 {
+            target[2] = item[2]
+            target[3] = item[3]
+        }
     }
 
     /// Sorts by fingerprint, tag and ordinal. Fingerprints are spread evenly, so a counting sort leaves few items in
     /// each bucket, and an insertion sort does the rest. O(items).
     private static func sorted(_ items: [UInt64], _ kind: RunKind) -> [UInt64] {
-        let (words, count) = (kind.words, items.count / kind.words)
+        let words = kind.words
+        let count = items.count / kind.words
         let order = kind.tagMask | (Ordinal.count - 1)
         guard count > 1 else { return items }
         return items.withUnsafeBufferPointer { buffer in
             let source = buffer.baseAddress!
-            var (lowest, highest) = (UInt64.max, UInt64(0))
+            var lowest = UInt64.max
+            var highest = UInt64(0)
             for at in 0..<count {
-                (lowest, highest) = (min(lowest, source[at &* words]), max(highest, source[at &* words]))
+                lowest = min(lowest, source[at &* words])
+                highest = max(highest, source[at &* words])
             }
             let shift = UInt64(max(0, count.leadingZeroBitCount - (highest - lowest).leadingZeroBitCount))
             let ends = UnsafeMutableBufferPointer<UInt32>.allocate(capacity: Int((highest - lowest) >> shift) + 2)
@@ -165,11 +184,13 @@ package final class RunEncoder {
                     ends[bucket(at)] &+= 1
                 }
                 for at in 1..<count {
-                    var (item, before) = (target + at &* words, target + (at &- 1) &* words)
+                    var item = target + at &* words
+                    var before = target + (at &- 1) &* words
                     while before[0] >= item[0], before[0] > item[0] || before[1] & order > item[1] & order {
                         for word in 0..<words { (item[word], before[word]) = (before[word], item[word]) }
                         if before == target { break }
-                        (item, before) = (before, before - words)
+                        item = before
+                        before = before - words
                     }
                 }
             }

@@ -44,7 +44,8 @@ package final class RunRepair {
         guard !run.isRetired, !hasDiskFailed else { return isOver = true }
         let blocks = next == 0 ? 0..<1 : (next..<max(next, run.header?.blocks ?? 0)).prefix(Self.blocksAtOnce)
         guard !blocks.isEmpty else { return finish() }
-        (next, isKnownToPeer) = (blocks.upperBound, false)
+        next = blocks.upperBound
+        isKnownToPeer = false
         disk.readUnchecked(blocks, of: name, .runs) { [self] slab in
             wrong = blocks.filter { !run.format.isIntact($0, in: slab.bytes, first: blocks.lowerBound) }
             ownBlocks += blocks.count - wrong.count
@@ -68,7 +69,8 @@ package final class RunRepair {
             let count = right.enumerated().prefix { $1 == start + $0 }.count
             let slab = Slab(copying: FileFormat.slice(bytes, (start - first) * RunBlocks.size, count * RunBlocks.size))
             if start == 0 {
-                (header, run.header) = (slab, RunHeader(slab.bytes, of: name, run.format))
+                header = slab
+                run.header = RunHeader(slab.bytes, of: name, run.format)
             } else {
                 perform(.write(.run(name), offset: UInt64(start * RunBlocks.size), [slab]))
             }
@@ -79,7 +81,8 @@ package final class RunRepair {
 
     /// No peer has the wanted blocks. The later ones are still worth a try if a peer has the run.
     package func giveUp() {
-        (wrong, isComplete) = ([], false)
+        wrong = []
+        isComplete = false
         if isKnownToPeer { readNextBlocks() } else { isOver = true }
     }
 

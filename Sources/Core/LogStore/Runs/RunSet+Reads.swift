@@ -25,7 +25,8 @@ extension RunSet {
         _ key: IndexKey, in ordinals: Range<Ordinal>, isBlind: Bool, _ body: (Int) -> Void
     ) -> Bool {
         var isKnown = ordinals.upperBound <= end
-        let (from, to) = (ordinals.lowerBound.rawValue, ordinals.upperBound.rawValue)
+        let from = ordinals.lowerBound.rawValue
+        let to = ordinals.upperBound.rawValue
         for span in spans where span.from < to {
             if span.to <= from { break }
             if span.run < 0 { isKnown = false }
@@ -56,7 +57,9 @@ extension RunSet {
             then(isKnown ? .item(nil) : .unreadable)
             return 0
         }
-        var (left, items, failed) = (runs.count, [IndexItem](), [Run]())
+        var left = runs.count
+        var items = [IndexItem]()
+        var failed = [Run]()
         for run in runs {
             read(key, in: run, page: run.header!.homePage(of: key.fingerprint)) { [self] finding in
                 if case .item(let item) = finding { items += item.map { [$0] } ?? [] } else { failed.append(run) }
@@ -90,7 +93,8 @@ extension RunSet {
 
     /// - Returns: `mayBeLater` if the page is full, and all its keys are lower.
     private func search(_ page: UnsafeRawBufferPointer, for key: IndexKey) -> (item: IndexItem?, mayBeLater: Bool) {
-        let (size, tagMask) = (kind.words * 8, kind.tagMask)
+        let size = kind.words * 8
+        let tagMask = kind.tagMask
         let items = RunBlocks.content(0, of: page, itemBytes: size)
         func word(_ number: Int, of item: Int) -> UInt64 {
             number < size / 8 ? FileFormat.load(items, item * size + number * 8) : 0
@@ -126,14 +130,14 @@ extension RunSet {
     /// Reads the outcome codes of the final slots from an ordinal on; 0 = the record wrote none. `then` gets at least
     /// one code, or `nil` if this replica cannot read it. It may be called at once.
     package func readOutcomes(_ ordinals: Range<Ordinal>, then: @escaping ([UInt8]?) -> Void) {
-        let (from, wanted) = (
-            ordinals.lowerBound.rawValue, Int(ordinals.upperBound.rawValue - ordinals.lowerBound.rawValue)
-        )
+        let from = ordinals.lowerBound.rawValue
+        let wanted = Int(ordinals.upperBound.rawValue - ordinals.lowerBound.rawValue)
         guard let span = spans.first(where: { $0.from <= from }), from < span.to, span.run >= 0 else {
             return then(nil)
         }
         let run = searched[span.run]
-        let (offset, count) = (Int(from - run.name.from.rawValue), min(wanted, Int(span.to - from)))
+        let offset = Int(from - run.name.from.rawValue)
+        let count = min(wanted, Int(span.to - from))
         let size = RunBlocks.contentBytes
         let blocks = 1 + offset / size..<2 + (offset + count - 1) / size
         disk.read(blocks, of: run, .read) { [self] bytes in

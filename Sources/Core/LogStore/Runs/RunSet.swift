@@ -119,14 +119,22 @@ package final class RunSet {
     /// Begins no further run.
     func stop() {
         precondition(!isBuilding, "a run is being written")
-        (groups, unwritten, backlog) = (groups.map { _ in [] }, [], 0)
+        groups = groups.map { _ in [] }
+        unwritten = []
+        backlog = 0
     }
 
     /// Removes all runs, and forgets the ledger.
     func discard() {
         for run in runs { retire(run) }
-        (runs, sound, damaged, gaps, spans, searched) = ([], [], [], [], [], [])
-        (position, isChanged) = (Position(), true)
+        runs = []
+        sound = []
+        damaged = []
+        gaps = []
+        spans = []
+        searched = []
+        position = Position()
+        isChanged = true
     }
 
     // MARK: Which runs count
@@ -153,7 +161,8 @@ package final class RunSet {
             firstKept: ledger.firstKept(kind), firstFiltered: kind == .ids ? ledger.firstOfOpenDays : .zero,
             end: memtables[memtables.count - 1].from, logged: logged)
         guard isChanged || current != position else { return }
-        (position, isChanged) = (current, false)
+        position = current
+        isChanged = false
         select(digests: Dictionary(uniqueKeysWithValues: memtables.map { ($0.from, $0.startDigest) }))
         unwritten = memtables.dropLast().map {
             ($0, RunName(kind, shard, $0.from..<$0.from + runRecords, digest: $0.digest))
@@ -173,10 +182,13 @@ package final class RunSet {
     private func select(digests: [Ordinal: UInt64]) {
         var digests = digests
         runs.sort { ($1.name.to, $0.name.from, $0.name.digest) < ($0.name.to, $1.name.from, $1.name.digest) }
-        (sound, damaged, gaps) = ([], [], [])
+        sound = []
+        damaged = []
+        gaps = []
         var covered = end
         for run in runs where run.name.to <= end {
-            let (name, digest) = (run.name, digests[run.name.to])
+            let name = run.name
+            let digest = digests[run.name.to]
             if name.to <= position.firstKept || digest ?? name.digest != name.digest || name.to > covered {
                 retire(run)
                 continue
@@ -206,7 +218,8 @@ package final class RunSet {
     }
 
     private func findSpans() {
-        (spans, searched) = ([], [])
+        spans = []
+        searched = []
         func add(_ run: Run?, _ ordinals: Range<Ordinal>) {
             if let run, let header = run.header {
                 if run.name.to <= position.firstFiltered { run.filter = nil }
@@ -242,7 +255,8 @@ package final class RunSet {
     private func findGroups() {
         groups = Array(repeating: [], count: options.levels)
         for first in sound.indices.dropLast(options.fanIn - 1) {
-            let (name, group) = (sound[first].name, sound[first..<first + options.fanIn])
+            let name = sound[first].name
+            let group = sound[first..<first + options.fanIn]
             // After a crash, a run counts only if the log reaches its end. Its inputs are gone by then.
             guard name.from.rawValue % UInt64(name.span * options.fanIn) == 0,
                 name.from + name.span * options.fanIn <= position.logged,

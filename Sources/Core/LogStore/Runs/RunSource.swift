@@ -45,7 +45,8 @@ final class MemtableSource: RunSource {
     }
 
     private func divide(_ bytes: UnsafeRawBufferPointer) -> Int {
-        let (items, words) = (bytes.assumingMemoryBound(to: UInt64.self), kind.words)
+        let items = bytes.assumingMemoryBound(to: UInt64.self)
+        let words = kind.words
         slices.withUnsafeMutableBufferPointer { slices in
             for at in stride(from: 0, to: items.count, by: words) {
                 let slice = Int((~items[at]).multipliedFullWidth(by: UInt64(slices.count)).high)
@@ -110,7 +111,8 @@ final class MergeSource: RunSource {
         }
         var batch: [UInt64] = []
         for input in inputs {
-            let (items, left) = (input.items, input.taken / words..<input.items.count / words)
+            let items = input.items
+            let left = input.taken / words..<input.items.count / words
             let end = limit.map { limit in left.partitionPoint { items[$0 * words] < limit } } ?? left.upperBound
             batch += items[input.taken..<end * words]
             input.taken = end * words

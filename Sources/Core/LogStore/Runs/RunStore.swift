@@ -109,7 +109,8 @@ package final class RunStore {
         guard let set = set(name.kind, of: name.shard) else { return }
         disk.readUnchecked(0..<1, of: name, .runs) { [unowned self] slab in
             let run = Run(name, cluster: disk.cluster)
-            (run.header, run.isSound) = (RunHeader(slab.bytes, of: name, run.format), true)
+            run.header = RunHeader(slab.bytes, of: name, run.format)
+            run.isSound = true
             if run.header?.bytes ?? .max > size { disk.distrust(run, "its header is wrong, or it is too short") }
             set.add(run)
         }
@@ -138,11 +139,13 @@ package final class RunStore {
     ///
     /// - Parameter room: the free bytes that merges may use.
     package func step(items: Int, now: MonotonicTime, room: UInt64) -> Int {
-        var (done, idle) = (0, 0)
+        var done = 0
+        var idle = 0
         while done < items, idle < sets.count {
             nextSet = (nextSet + 1) % sets.count
             let work = sets[nextSet].step(now: now, room: room)
-            (done, idle) = (done + work, work > 0 ? 0 : idle + 1)
+            done = done + work
+            idle = work > 0 ? 0 : idle + 1
         }
         return done
     }

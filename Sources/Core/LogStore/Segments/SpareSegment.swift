@@ -48,7 +48,10 @@ struct SpareSegment {
     }
 
     /// Takes the file that an earlier process has prepared.
-    mutating func adopt() { (state, filled) = (.ready, FileHeader.bytes) }
+    mutating func adopt() {
+        state = .ready
+        filled = FileHeader.bytes
+    }
 
     /// Handles a finished step of the creation.
     /// - Returns: the error, if the file could not be created.

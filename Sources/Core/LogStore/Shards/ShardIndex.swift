@@ -36,7 +36,8 @@ struct ShardIndex {
         readable.remove(contentsOf: range.from..<range.through.next)
         let touched = position(range.from)..<extents.partitionPoint { $0.first <= range.through }
         let rest = extents[touched].flatMap { extent -> [Extent] in
-            var (left, right) = (extent, extent)
+            var left = extent
+            var right = extent
             left.last = min(extent.last, range.from.previous)
             right.first = max(extent.first, range.through.next)
             if right.first > extent.first { right.isBound = true }

@@ -24,7 +24,9 @@ package struct ConsoleState: Sendable {
 
     package mutating func update(_ snapshot: ClusterSnapshot) {
         if let last = self.snapshot, snapshot.time > last.time + Self.longestGap {
-            (self.snapshot, history, clearing) = (nil, ConsoleHistory(), nil)
+            self.snapshot = nil
+            history = ConsoleHistory()
+            clearing = nil
         }
         events.compare(snapshot, with: self.snapshot)
         self.snapshot = snapshot

@@ -27,7 +27,8 @@ struct EventList: Sendable {
         }.map(\.0)
         defer { for group in led { terms[group.id] = group.term } }
         guard let before else { return states = Dictionary(now.status.nodes.map { ($0.id, $0.state) }) { $1 } }
-        let (active, known) = (now.faults.map(\.number), before.faults.map(\.number))
+        let active = now.faults.map(\.number)
+        let known = before.faults.map(\.number)
         for fault in now.faults where !known.contains(fault.number) { add(.bad, "injected: \(fault.text)") }
         for fault in before.faults where !active.contains(fault.number) { add(.good, "healed: \(fault.text)") }
         for old in before.status.nodes where !now.status.nodes.contains(where: { $0.id == old.id }) {

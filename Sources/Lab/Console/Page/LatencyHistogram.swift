@@ -5,7 +5,10 @@ typealias LatencyHistogram = NodeStatus.Speed.Times
 extension LatencyHistogram {
     /// Adds the samples of a node between two polls. A node that was started in between counts from 0.
     mutating func add(_ now: Self, since earlier: Self) {
-        if counts.isEmpty { (limits, counts) = (now.limits, now.counts.map { _ in 0 }) }
+        if counts.isEmpty {
+            limits = now.limits
+            counts = now.counts.map { _ in 0 }
+        }
         // Nodes of different versions may have different buckets. Then the first node counts.
         guard now.limits == limits, now.counts.count == counts.count else { return }
         let isNew = earlier.counts.count != counts.count || zip(now.counts, earlier.counts).contains { $0 < $1 }
@@ -16,7 +19,8 @@ extension LatencyHistogram {
     func quantile(_ share: Double) -> Double? {
         let wanted = share * Double(counts.reduce(0, +))
         guard wanted > 0 else { return nil }
-        var (samples, lower) = (0.0, 0.0)
+        var samples = 0.0
+        var lower = 0.0
         for (limit, count) in zip(limits, counts) {
             if samples + Double(count) >= wanted { return lower + (limit - lower) * (wanted - samples) / Double(count) }
             samples += Double(count)

@@ -12,8 +12,10 @@ extension MapDrawing {
     }
 
     private func link(_ first: Int, _ second: Int) -> Markup {
-        let (one, other) = (layout.cities[first], layout.cities[second])
-        let (begin, end) = (one.edge(towards: other.middle), other.edge(towards: one.middle))
+        let one = layout.cities[first]
+        let other = layout.cities[second]
+        let begin = one.edge(towards: other.middle)
+        let end = other.edge(towards: one.middle)
         let count = layout.cities.count
         // Lines between cities that are no neighbours cross in the middle of the ring. Their texts stand elsewhere.
         let part = second - first == 1 || second - first == count - 1 ? 0.5 : 0.3
@@ -59,7 +61,8 @@ extension MapDrawing {
         let nodes = city.nodes.map(\.id).filter { !isIsolated($0) }
         return nodes.flatMap { one in
             nodes.filter { one < $0 && cut.contains([one, $0]) }.map { other -> Markup in
-                let (begin, end) = (city.position(of: one), city.position(of: other))
+                let begin = city.position(of: one)
+                let end = city.position(of: other)
                 let top = min(begin.y, end.y) - MapLayout.radius - 5
                 return "<path class='bridge' d='M\(begin.x) \(begin.y)V\(top)H\(end.x)V\(end.y)'/>\n"
             }

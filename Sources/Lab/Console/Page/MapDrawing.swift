@@ -83,7 +83,8 @@ struct MapDrawing {
     // MARK: - Nodes
 
     private func circle(of node: ClusterStatus.Node, at position: MapLayout.Point) -> Markup {
-        let (problem, change) = (problem(of: node), change(of: node))
+        let problem = problem(of: node)
+        let change = change(of: node)
         let led = groups[node.id] ?? []
         let task = led.isEmpty ? "leads no shard" : "leads \(led.named)"
         let name = "node \(node.id)"
@@ -108,7 +109,8 @@ struct MapDrawing {
         let width = Double(min(led.count, Self.columns)) * Self.pitch - 2
         let squares = led.enumerated().map { number, group -> Markup in
             let (row, column) = number.quotientAndRemainder(dividingBy: Self.columns)
-            let (x, y) = (Double(column) * Self.pitch - width / 2, MapLayout.radius + 8 + Double(row) * Self.pitch)
+            let x = Double(column) * Self.pitch - width / 2
+            let y = MapLayout.radius + 8 + Double(row) * Self.pitch
             let cssClass = group.id == .directory ? "shard directory" : "shard"
             return """
                 <rect class='\(cssClass)' x='\(x)' y='\(y)' width='7' height='7'>\

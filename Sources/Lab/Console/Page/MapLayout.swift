@@ -24,14 +24,16 @@ struct MapLayout {
         var corner: Point { middle - size / 2 }
 
         fileprivate init(_ nodes: [ClusterStatus.Node], nodeHeight: Double) {
-            (name, self.nodes) = (nodes[0].city, nodes)
+            name = nodes[0].city
+            self.nodes = nodes
             let dataCentres = nodes.grouped(by: \.dataCentre)
             let top = titleHeight + (dataCentres.count > 1 ? labelHeight : 0)
             var left = border
             for nodes in dataCentres {
                 let columns = nodes.count <= 4 ? nodes.count : Int(Double(nodes.count).squareRoot().rounded(.up))
                 for (number, node) in nodes.enumerated() {
-                    let (column, row) = (Double(number % columns), Double(number / columns))
+                    let column = Double(number % columns)
+                    let row = Double(number / columns)
                     offsets[node.id] = Point(left + (column + 0.5) * nodeWidth, top + row * nodeHeight + radius)
                     size.y = max(size.y, top + (row + 1) * nodeHeight)
                 }
@@ -52,7 +54,8 @@ struct MapLayout {
 
         /// Whether there is room for a link and its text between two cities.
         fileprivate func isClear(of other: City) -> Bool {
-            let (way, touching) = (middle - other.middle, (size + other.size) / 2)
+            let way = middle - other.middle
+            let touching = (size + other.size) / 2
             return abs(way.x) >= touching.x + 80 || abs(way.y) >= touching.y + 48
         }
     }
@@ -60,7 +63,8 @@ struct MapLayout {
     /// The radius of the circle that stands for a node.
     static let radius = 17.0
     private static let nodeWidth = 84.0
-    private static let (titleHeight, labelHeight) = (36.0, 16.0)
+    private static let titleHeight = 36.0
+    private static let labelHeight = 16.0
     /// The space between two data centres.
     private static let gap = 14.0
     private static let border = 10.0

@@ -43,7 +43,8 @@ struct MovePanel {
         var parts = [("dead:", changes.dead), ("decommissioning", changes.leaving)].filter { !$0.1.isEmpty }
             .map { "\($0.0) \($0.1.named)" }
         if changes.isRebalancing { parts.append("rebalancing") }
-        let (progress, left) = (changes.progress, changes.progress.movesLeft)
+        let progress = changes.progress
+        let left = changes.progress.movesLeft
         if left > 0 { parts.append(progress.blockers.isEmpty ? progress.text : "\(left.counted("move")) left") }
         return parts.joined(separator: "; ")
     }

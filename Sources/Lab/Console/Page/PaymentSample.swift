@@ -109,7 +109,8 @@ package struct PaymentSample: Sendable {
 
                 """
         }
-        let (offline, slow) = (banks.count { $0.rank == 0 }, banks.count { $0.rank == 1 })
+        let offline = banks.count { $0.rank == 0 }
+        let slow = banks.count { $0.rank == 1 }
         let sum = "\(banks.count.counted("bank")) in the sample: \(offline.grouped) offline, \(slow.grouped) slow."
         return "\(Markup.table(["bank", "state"], numbers: ["median response", ""], rows))<p class='soft'>\(sum)</p>\n"
     }
@@ -117,7 +118,8 @@ package struct PaymentSample: Sendable {
     package func payments(_ names: [ParticipantID: String]) -> Markup {
         guard !latest.isEmpty else { return "<p class='soft'>There is no payment yet.</p>\n" }
         let rows = latest.map { line -> Markup in
-            let (payment, outcome) = (line.payment, line.decision.outcome)
+            let payment = line.payment
+            let outcome = line.decision.outcome
             let id = payment.id.description
             return """
                 <tr data-key='\(id)'><td><button class='link' data-trace='\(id)' title='Trace \(id)'>\

@@ -12,7 +12,8 @@ struct ShardTable {
     let status: ClusterStatus
 
     var markup: Markup {
-        let (waiting, underReplicated) = (status.leaderless, status.underReplicated)
+        let waiting = status.leaderless
+        let underReplicated = status.underReplicated
         let weak = status.groups.filter { $0.leader != nil && underReplicated.contains($0.id) }
         let behind = Set(status.nodes.flatMap(status.shards(behindOn:))).subtracting(underReplicated)
         let slow = status.groups.filter { behind.contains($0.id) }

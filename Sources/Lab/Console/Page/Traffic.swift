@@ -33,9 +33,8 @@ struct Traffic: Sendable {
             failed.merge(now.failed.growth(since: old.failed), uniquingKeysWith: +)
             for (shard, seconds) in now.shardSeconds {
                 let before = old.shardSeconds[shard] ?? (0, 0)
-                let (up, down) = (
-                    max(seconds.available - before.available, 0), seconds.unavailable - before.unavailable
-                )
+                let up = max(seconds.available - before.available, 0)
+                let down = seconds.unavailable - before.unavailable
                 if up > 0 { available[shard] = max(available[shard] ?? 0, up / (up + max(down, 0))) }
             }
         }
@@ -50,7 +49,8 @@ struct Traffic: Sendable {
             guard let (then, before) = last.updateValue((time, now), forKey: node), then < time else { continue }
             // A node that has started again counts from 0.
             let old = now.cpuSeconds < before.cpuSeconds ? NodeMeters("") : before
-            let (cpu, bytes) = (now.cpuSeconds - old.cpuSeconds, now.writtenBytes - old.writtenBytes)
+            let cpu = now.cpuSeconds - old.cpuSeconds
+            let bytes = now.writtenBytes - old.writtenBytes
             uses[node] = (cpu / (time - then), now.residentBytes, max(bytes, 0) / (time - then))
             poll.add(now, since: old)
         }
@@ -63,7 +63,8 @@ struct Traffic: Sendable {
     /// The lower of two shares: of the time in which the shards could decide, and of the payments that were served.
     /// Nodes cannot count the payments that never reach a leader, so the time stands for those.
     func availability(_ status: ClusterStatus) -> Gauge {
-        let (name, seconds) = ("Availability, last 30 s", polls.map(\.seconds).reduce(0, +))
+        let name = "Availability, last 30 s"
+        let seconds = polls.map(\.seconds).reduce(0, +)
         guard seconds > 0 else { return Gauge(name: name, value: "–", mark: nil, facts: []) }
         let lost = polls.flatMap { poll in status.shards.map { poll.seconds * (1 - poll.available[$0.id, default: 0]) }
         }

@@ -142,7 +142,8 @@ actor ConsoleWatch {
             } catch {
                 state.events.add(.bad, Task.isCancelled ? "load stopped" : "load failed: \(error.shown)")
             }
-            (load, state.load) = (nil, nil)
+            load = nil
+            state.load = nil
         }
     }
 

@@ -12,7 +12,8 @@ extension ClusterSource {
 
     package nonisolated func preview(_ change: NodeChange) async throws -> [String] {
         let plan = try await MapEditor(workspace.admin).plan(MapChange(change))
-        let (preview, moves) = (plan.preview, plan.preview.moves)
+        let preview = plan.preview
+        let moves = plan.preview.moves
         let bytes = moves.reduce(0) { $0 + $1.bytes }
         let sum = "\(moves.count.counted("move")), \(bytes.sizeText), about \(preview.seconds.timeText)"
         let shown = moves.prefix(Self.mostMoves).map { move in

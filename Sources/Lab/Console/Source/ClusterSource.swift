@@ -49,7 +49,8 @@ package actor ClusterSource: ConsoleSource {
         }
         // The cluster or all its nodes were replaced. The old subscription would wait for the old nodes for ever.
         follower?.close()
-        (client, follower) = (nil, nil)
+        client = nil
+        follower = nil
         return topology
     }
 
@@ -75,7 +76,8 @@ package actor ClusterSource: ConsoleSource {
     }
 
     package func snapshot() async throws -> ClusterSnapshot {
-        let (time, status) = (Clocks.monotonic().rawValue, try await workspace.status(topology()))
+        let time = Clocks.monotonic().rawValue
+        let status = try await workspace.status(topology())
         return try await ClusterSnapshot(
             time: time, workspace: workspace, status: status, faults: supervisor.faults(),
             allowsFaults: status.isElsewhere == true ? status.allowsFaults : workspace.state().allowFaults)
@@ -89,7 +91,8 @@ package actor ClusterSource: ConsoleSource {
     // MARK: - Faults
 
     package func preview(_ fault: Fault) async throws -> [String] {
-        let (planned, status) = try await (supervisor.preview(fault), workspace.status(topology()))
+        let planned = try await supervisor.preview(fault)
+        let status = try await workspace.status(topology())
         return [status.handOver(during: planned), status.warning(of: planned)].compactMap { $0 }
     }
 

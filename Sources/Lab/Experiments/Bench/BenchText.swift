@@ -66,7 +66,8 @@ package enum BenchText {
             texts.append("measured for \(seconds.short) s only: \(Int(Benchmark.fullSeconds)) s are the standard")
         }
         let percent = { (time: UInt64) in time * 100 / max(run.host.total, 1) }
-        let (other, stolen) = (percent(run.otherCPU), percent(run.host.stolen))
+        let other = percent(run.otherCPU)
+        let stolen = percent(run.host.stolen)
         if other >= 10 { texts.append("\(other)% of all cores went to the kernel and other processes: was it quiet?") }
         if stolen >= 2 { texts.append("\(stolen)% of all cores went to other guests of the host") }
         if let windows = run.windows { texts.append("\(windows.settled) windows settled in \(Int(windows.seconds)) s") }

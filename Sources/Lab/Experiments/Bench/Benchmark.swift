@@ -34,7 +34,9 @@ package struct Benchmark: Sendable {
 
     /// - Parameter root: where the clusters are made.
     package init(in root: String, commit: String, log: @escaping @Sendable (String) -> Void) throws {
-        (self.root, self.commit, self.log) = (root, commit, log)
+        self.root = root
+        self.commit = commit
+        self.log = log
         try FileStore.makeDirectory(root)
         try FileSystem.of(root)?.check(root)
     }
@@ -68,12 +70,15 @@ package struct Benchmark: Sendable {
     /// Measures the maximum throughput before the steps and after them. The steps run under a light load, or the data
     /// would grow as fast as it is copied. The result describes the last load, and its audit replays all three loads.
     private func compareCapacity(_ scenario: Scenario, on testbed: Testbed) async throws -> RunRecord {
-        var (full, light) = (scenario, scenario)
+        var full = scenario
+        var light = scenario
         full.steps = []
         let first = try await measure(full, on: testbed, isLast: false)
         log("  \(first.nodes.count.counted("node")): \(Int(first.load.acceptedPerSecond)) TPS")
         let rate = max(1, Int(first.load.acceptedPerSecond * Self.lightPart))
-        (light.load.rate, light.load.seconds, light.load.warmUp) = (rate, nil, 0)
+        light.load.rate = rate
+        light.load.seconds = nil
+        light.load.warmUp = 0
         let steps = try await measure(light, on: testbed, isLast: false)
         if let why = steps.faults.compactMap(\.failure).first ?? steps.lastingOutage ?? steps.failures.first {
             throw Failure(.experiment, "the nodes did not change: \(why)")
@@ -90,7 +95,8 @@ package struct Benchmark: Sendable {
     /// - Parameter isLast: whether the cluster stops afterwards, and is audited.
     private func measure(_ scenario: Scenario, on testbed: Testbed, isLast: Bool = true) async throws -> RunRecord {
         var experiment = Experiment(scenario, on: testbed)
-        (experiment.journal, experiment.stopsTestbed) = (isLast ? testbed.journal : nil, isLast)
+        experiment.journal = isLast ? testbed.journal : nil
+        experiment.stopsTestbed = isLast
         // A subscriber must miss nothing when its replica moves.
         experiment.checksBooks = scenario.changesNodes && scenario.subscribers != nil
         // A fault that lasts until the end is a condition of the case. Its recovery time is not measured.
@@ -136,7 +142,9 @@ extension Scenario {
     package mutating func resize(toSeconds seconds: Double) {
         guard let usual = load.seconds else { return }
         let scaled = { (time: Double) in (time * seconds / usual).rounded(places: 3) }
-        (load.seconds, load.steady, load.warmUp) = (seconds, scaled(load.steady), min(load.warmUp, seconds / 4))
+        load.seconds = seconds
+        load.steady = scaled(load.steady)
+        load.warmUp = min(load.warmUp, seconds / 4)
         for index in steps.indices {
             if case .at(let time) = steps[index].begins { steps[index].begins = .at(scaled(time)) }
             steps[index].seconds = scaled(steps[index].seconds)

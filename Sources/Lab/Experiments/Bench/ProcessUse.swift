@@ -22,7 +22,8 @@ package struct ProcessUse: Codable, Hashable, Sendable {
         func sample(_ name: String) -> Double { page.sample("suanpan_\(name)") ?? 0 }
         cpu.user = UInt64(sample("cpu_seconds_total") * 1e9)
         writtenBytes = UInt64(sample("log_written_bytes_total"))
-        (syncs, residentBytes) = (UInt64(sample("log_syncs_total")), UInt64(sample("resident_bytes")))
+        syncs = UInt64(sample("log_syncs_total"))
+        residentBytes = UInt64(sample("resident_bytes"))
     }
 
     /// What a process has used. `nil` if the process has ended.

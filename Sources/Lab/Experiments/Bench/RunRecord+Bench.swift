@@ -134,7 +134,8 @@ extension RunRecord {
 
         fileprivate var figures: [RunFigure?] {
             // After some timeouts, the ledger rejects the bank's payments at once.
-            let (waited, rejected) = (own[Outcome.debtorTimeout.name], own[Outcome.debtorOffline.name])
+            let waited = own[Outcome.debtorTimeout.name]
+            let rejected = own[Outcome.debtorOffline.name]
             return [
                 RunFigure("other banks' p99 before", before, .low, Readable.milliseconds),
                 RunFigure("other banks' p99 after", after, .low, Readable.milliseconds),

@@ -33,7 +33,9 @@ extension Benchmark {
         try requireSpace(storage.diskBytes, for: storage.name)
         var scenario = Scenario(name: storage.name)
         scenario.cluster = Scenario.Cluster()
-        (scenario.cluster!.nodes, scenario.cluster!.shards, scenario.cluster!.replicas) = (1, 1, 1)
+        scenario.cluster!.nodes = 1
+        scenario.cluster!.shards = 1
+        scenario.cluster!.replicas = 1
         let testbed = try await Testbed.start(
             for: scenario, in: Workspace(path: "\(root)/\(storage.name)"), allowFaults: true, program: storage.program)
         let conditions = ["commit": storage.program ?? commit, "machine": Host.machine]

@@ -19,7 +19,9 @@ actor StorageRun {
     private var stored = 0
 
     init(_ storage: StorageCase, on testbed: Testbed, _ record: StorageRecord, log: @escaping Testbed.Log) {
-        (self.storage, self.record, self.log) = (storage, record, log)
+        self.storage = storage
+        self.record = record
+        self.log = log
         day = testbed.topology.calendar.day(at: Clocks.wall()).next
         payments = NumberedPayments(
             .generate(count: Testbed.participants), day: day, ascending: storage.payments / 100..<storage.payments + 1)
@@ -73,7 +75,9 @@ actor StorageRun {
 
     @discardableResult
     private func pay(upTo end: Int) async throws -> (cpuMicros: Double, perSecond: Double) {
-        let (count, before, began) = (end - stored, try await node.use(), ContinuousClock.now)
+        let count = end - stored
+        let before = try await node.use()
+        let began = ContinuousClock.now
         let counts = try await node.send(stored..<end) { [payments] in payments.payment($0) }
         let seconds = began.duration(to: .now) / .seconds(1)
         guard counts[.accepted] == count else {
@@ -133,7 +137,8 @@ actor StorageRun {
     private func refund() async throws {
         let days = restarts(atMost: Limits.refundDays)
         let rows = (storage.payments / 50 - 1) / days + 1
-        let (payments, first) = (payments, day.next.rawValue)
+        let payments = payments
+        let first = day.next.rawValue
         let part = { @Sendable (row: Int) in 1 + UInt64(row) % (NumberedPayments.refundable - 1) }
         var accepted = 0
         for today in (0..<days).map({ BusinessDay(first + UInt16($0)) }) {
@@ -145,7 +150,8 @@ actor StorageRun {
             check(counts[.accepted] == rows, "a refund of \(today.compactText) was not accepted: \(counts.lastOther)")
         }
         note("refund rows of \(days) days", Double(accepted))
-        let (samples, last) = (min(rows, 1_000), BusinessDay(first + UInt16(days) - 1))
+        let samples = min(rows, 1_000)
+        let last = BusinessDay(first + UInt16(days) - 1)
         let rest = { @Sendable (row: Int) in NumberedPayments.refundable - part(row) }
         let rounds: [(name: String, outcome: Outcome, amount: @Sendable (Int) -> UInt64)] = [
             ("one unit above the cap", .refundExceeded, { rest($0) + 1 }), ("up to the cap", .accepted, rest),
@@ -153,7 +159,8 @@ actor StorageRun {
         ]
         for (number, (name, outcome, amount)) in rounds.enumerated() {
             let counts = try await node.send(0..<samples * days) {
-                let (row, paid) = ($0 / days * (rows / samples), BusinessDay(first + UInt16($0 % days)))
+                let row = $0 / days * (rows / samples)
+                let paid = BusinessDay(first + UInt16($0 % days))
                 return payments.refund(
                     amount(row), of: row, paid: paid, on: last, sequence: rows + number * samples * days + $0)
             }
@@ -170,10 +177,12 @@ actor StorageRun {
         let client = try node.client()
         // This request makes the connection.
         _ = try await client.position(of: payments.institution)
-        var (times, wrong) = ([Double](), 0)
+        var times = [Double]()
+        var wrong = 0
         for number in 0..<min(2_000, stored / 100) {
             if number % 100 == 0 { node.dropPageCache() }
-            let (payment, began) = (oldPayment(number), ContinuousClock.now)
+            let payment = oldPayment(number)
+            let began = ContinuousClock.now
             let status = try await client.payment(payment.id)
             times.append(began.duration(to: .now) / .milliseconds(1))
             if status?.instruction != payment || status?.decision.outcome != .accepted { wrong += 1 }
@@ -187,9 +196,12 @@ actor StorageRun {
         let seconds = min(max(Double(stored) / 1e6, 1), 20)
         var load = try await node.testbed.workspace.loadConfiguration(plan: .rate(20_000, seconds: 1 + seconds))
         load.identities.removeAll { $0.participants.contains(payments.institution) }
-        (load.authorisations, load.warmUpSeconds) = (.none, 1)
+        load.authorisations = .none
+        load.warmUpSeconds = 1
         note("20,000 TPS alone: p99, ms", try await LoadRunner.run(load).p99Ms)
-        let (identity, topology, old) = (try node.identity(), node.testbed.topology, oldPayment)
+        let identity = try node.identity()
+        let topology = node.testbed.topology
+        let old = oldPayment
         let repeats = Task {
             try await BatchSender.send(0..<Int.max, batch: 1_000, to: topology, as: identity, record: old)
         }
@@ -199,7 +211,8 @@ actor StorageRun {
         let counts = try await repeats.value
         try Task.checkCancellation()
         note("20,000 TPS beside repeats of old ids: p99, ms", beside.p99Ms)
-        let (percent, limits) = (100 * (beside.availability.share ?? 0), Evaluation.Service.self)
+        let percent = 100 * (beside.availability.share ?? 0)
+        let limits = Evaluation.Service.self
         note("20,000 TPS beside repeats of old ids: availability, %", percent)
         check(percent >= limits.availability, "availability \(beside.availability.text) beside repeats of old ids")
         check(beside.p99WaitMs <= limits.p99 * 1_000, "p99 over \(Int(limits.p99)) s beside repeats of old ids")

@@ -21,7 +21,8 @@ package struct BookCheck: Codable, Hashable, Sendable {
     /// Compares each direct participant's money at the central bank with its position in the ledger.
     package mutating func compare(_ bank: CentralBank, with positions: [PositionReply]) {
         for (id, own) in Dictionary(grouping: positions, by: \.participant.direct).sorted(by: { $0.key > $1.key }) {
-            let (held, ledger) = (bank.balance(of: id), own.reduce(0) { $0 + $1.prefunded + $1.settled })
+            let held = bank.balance(of: id)
+            let ledger = own.reduce(0) { $0 + $1.prefunded + $1.settled }
             guard held != ledger else { continue }
             errors[.settlement] =
                 "participant \(id) has \(Money(held, currency: own[0].currency)) at the central bank, but "
@@ -35,7 +36,8 @@ extension RunRecord {
     var mainPath: BookCheck {
         var check = books ?? BookCheck()
         guard let audit else { return check }
-        (check.counts[.rejection], check.counts[.notification]) = (Int(rejected), Int(audit.notifications))
+        check.counts[.rejection] = Int(rejected)
+        check.counts[.notification] = Int(audit.notifications)
         if audit.missingNotifications + audit.wrongNotifications > 0 {
             check.errors[.notification] =
                 "\(audit.missingNotifications.grouped) lost, \(audit.wrongNotifications.grouped) duplicated or wrong"

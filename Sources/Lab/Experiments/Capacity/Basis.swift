@@ -14,13 +14,16 @@ struct Basis: Sendable {
     private(set) var remarks: [(verdict: Verdict, text: String)] = []
 
     init(_ record: PlanRecord, _ requirements: PlanRequirements) {
-        let (cluster, slo) = (record.cluster, record.slo)
+        let cluster = record.cluster
+        let slo = record.slo
         let losses: [PlanRequirements.Survival] = [.city, .node]
         let worst = losses.first { $0.isPossible(replicas: cluster.replicas, cities: cluster.cities) }
         survival = requirements.survive ?? worst ?? .nothing
-        (replicas, cities) = (cluster.replicas, cluster.cities)
+        replicas = cluster.replicas
+        cities = cluster.cities
         if !survival.isPossible(replicas: replicas, cities: cities), let remedy = survival.remedies.first {
-            (replicas, cities) = (remedy.replicas, max(remedy.cities, cities))
+            replicas = remedy.replicas
+            cities = max(remedy.cities, cities)
             remark(
                 .unknown,
                 "No number of machines survives \(survival.name) with the measured \(cluster.text). So the forecast "
@@ -73,7 +76,8 @@ struct Basis: Sendable {
 
     /// The least that a search has shown. `nil` = no trial has passed for certain.
     private mutating func lowEnd(of search: PlanRecord.Search, _ record: PlanRecord) -> Double? {
-        let (found, slo) = (search.found, record.slo.name)
+        let found = search.found
+        let slo = record.slo.name
         let state = search.loss == .nothing ? "" : "after \(survival.name), "
         let flaw = record.flaw(of: found)
         let rate = flaw == nil ? found.rate : found.range.lowerBound / record.noise

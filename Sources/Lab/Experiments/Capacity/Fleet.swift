@@ -78,7 +78,8 @@ struct Fleet: Sendable {
     func ends(_ machine: Machine, _ layout: Layout, machines: Int) -> [(resource: Resource, growth: Double)] {
         Resource.allCases.map { resource in
             let part = part(resource, layout, machines: machines)
-            let (fixed, today) = (need(resource, part, growth: 0), need(resource, part, growth: 1))
+            let fixed = need(resource, part, growth: 0)
+            let today = need(resource, part, growth: 1)
             return (resource: resource, growth: (size(resource, of: machine) - fixed) / (today - fixed))
         }.sorted { $0.growth < $1.growth }
     }

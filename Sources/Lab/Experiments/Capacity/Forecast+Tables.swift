@@ -28,7 +28,8 @@ extension Forecast {
 
     private var measured: Section {
         var rows = Trial.Loss.allCases.compactMap { loss -> [String]? in
-            let (found, outage) = (record.search(loss)?.found, record.outage(loss))
+            let found = record.search(loss)?.found
+            let outage = record.outage(loss)
             guard found != nil || outage != nil else { return nil }
             let rate = found.flatMap { record.flaw(of: $0) == nil ? $0.rate.rate : nil }
             return [loss.name, rate ?? "-", detail(found, outage)]
@@ -74,7 +75,8 @@ extension Forecast {
 
     private func sizes(_ purchase: Purchase) -> Section {
         let rows = purchase.offers.map { offer -> [String] in
-            let (machine, limit) = (offer.machine, purchase.fleet.limits(offer)[0])
+            let machine = offer.machine
+            let limit = purchase.fleet.limits(offer)[0]
             let cores = machine.cores.plain + (machine.speed == 1 ? "" : " × \(machine.speed.plain)")
             let price = offer.machines.first.flatMap { count in machine.price.map { Fixed($0 * Double(count), 2) } }
             let end = limit.growth < 1 ? "now" : month(of: limit.growth)
@@ -90,7 +92,8 @@ extension Forecast {
     }
 
     private func needs(_ purchase: Purchase) -> Section {
-        let (fleet, layout) = (purchase.fleet, purchase.fleet.layout(purchase.best))
+        let fleet = purchase.fleet
+        let layout = purchase.fleet.layout(purchase.best)
         let fullest = fleet.part(.cpu, layout, machines: purchase.today)
         func row(_ name: String, _ size: (Resource) -> Double) -> [String] {
             [name, "\(Fixed(max(size(.cpu), size(.leader)), 2))", size(.memory).bytes, size(.disk).bytes]
@@ -110,7 +113,8 @@ extension Forecast {
     }
 
     private func years(_ purchase: Purchase) -> Section {
-        let (fleet, best) = (purchase.fleet, purchase.best)
+        let fleet = purchase.fleet
+        let best = purchase.best
         let rows = (0...requirements.years).map { count -> [String] in
             let average = fleet.average * fleet.growth(after: count)
             let peaks = requirements.growth.all.map { fleet.peak(after: Double(count), rate: $0).rate }
@@ -137,7 +141,8 @@ extension Forecast {
     }
 
     private func assumptions(_ fleet: Fleet) -> Section {
-        let (faults, filter) = (requirements.faults, Fixed(StorageCost.filter, 1))
+        let faults = requirements.faults
+        let filter = Fixed(StorageCost.filter, 1)
         let rows = [
             ["--peak", "\(requirements.peak.rate) TPS on a usual day"],
             ["--events", "\(requirements.events.plain) times as many on the busiest day"],

@@ -6,7 +6,8 @@ extension Forecast {
     /// What could lead to a wrong purchase.
     var warnings: [String] {
         var texts: [String] = []
-        let (both, survival) = (PlanRequirements.Survival.both, basis.survival)
+        let both = PlanRequirements.Survival.both
+        let survival = basis.survival
         if survival == .city, !both.isPossible(replicas: basis.replicas, cities: basis.cities) {
             texts.append("to survive a city and one more machine takes \(both.remedy)")
         }
@@ -27,7 +28,8 @@ extension Forecast {
         ]
         let unmeasured = parts.filter(\.0).map(\.1).joined(separator: ", ")
         if !unmeasured.isEmpty { texts.append("not measured, but assumed: \(unmeasured)") }
-        let (nodes, cores) = (record.cluster.nodes, record.coresPerNode)
+        let nodes = record.cluster.nodes
+        let cores = record.coresPerNode
         if purchase.today > 2 * nodes || purchase.fleet.size(.cpu, of: purchase.best.machine) > 2 * cores {
             texts.append(
                 "the run had \(nodes.counted("node")) of \(cores.rounded(places: 2).plain) cores: measure on machines "

@@ -55,10 +55,13 @@ package struct Forecast: Sendable {
     var conclusion: [String] { (purchase.map(advice) ?? []) + basis.remarks.map(\.text) }
 
     private func advice(_ purchase: Purchase) -> [String] {
-        let (best, first) = (purchase.best, purchase.ends[0])
+        let best = purchase.best
+        let first = purchase.ends[0]
         var shape = record.cluster
-        (shape.replicas, shape.cities) = (basis.replicas, basis.cities)
-        let (years, limit) = (best.machines.count, purchase.fleet.limits(best)[0])
+        shape.replicas = basis.replicas
+        shape.cities = basis.cities
+        let years = best.machines.count
+        let limit = purchase.fleet.limits(best)[0]
         let lacking = (limit.resource == .leader ? .cpu : limit.resource).name
         let fastest: Double = requirements.machines.map(\.speed).max() ?? 1
         let isTooFast = best.machine.speed > max(fastest, 3)
@@ -90,7 +93,8 @@ package struct Forecast: Sendable {
     /// What the shards and replicas of a running cluster cost it. `nil` = nothing.
     private func shardRemark(_ purchase: Purchase) -> String? {
         guard record.running != nil, let new = fresh?.best else { return nil }
-        let (old, shards) = (record.cluster, new.shards.counted("shard"))
+        let old = record.cluster
+        let shards = new.shards.counted("shard")
         if old.replicas != basis.replicas { return "The running cluster cannot get more replicas, so make a new one." }
         guard purchase.keepsCluster else {
             return "With the \(old.shards.counted("shard")) of the running cluster, the largest one fits no machine. "

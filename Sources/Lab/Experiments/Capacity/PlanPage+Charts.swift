@@ -39,7 +39,9 @@ extension PlanPage {
     /// How the peak grows, and when it is more than today's machines take.
     static func growth(_ forecast: Forecast) -> Markup {
         guard let purchase = forecast.purchase else { return "" }
-        let (fleet, first, today) = (purchase.fleet, purchase.ends[0], purchase.today)
+        let fleet = purchase.fleet
+        let first = purchase.ends[0]
+        let today = purchase.today
         let growth = forecast.requirements.growth
         let planned = Double(forecast.requirements.years)
         let crossing = Fleet.years(until: first.growth, rate: growth.middle)

@@ -12,12 +12,14 @@ extension Trial {
         decidedPerSecond = load.decidedPerSecond
         let known = [(0.9, load.p90Ms), (0.99, load.p99Ms), (0.999, load.p999Ms), (0.9999, load.p9999Ms)]
         latencyMs = known.last { $0.0 < slo.quantile + 1e-6 }?.1 ?? load.p50Ms
-        (p50Ms, p99Ms) = (load.p50Ms, load.p99Ms)
+        p50Ms = load.p50Ms
+        p99Ms = load.p99Ms
         let steady = tenths.count { (slo.quantile < 0.99 ? $0.p50Ms : $0.p99Ms) <= slo.milliseconds }
         shareWithinSLO = Double(steady) / Double(max(tenths.count, 1))
         let due = Double(max(load.sent + load.notSent, 1))
         late = Double(load.late) / due
-        (availability, unintended) = (load.availability, load.unintended)
+        availability = load.availability
+        unintended = load.unintended
         // A short pause at the very end says nothing about the trial.
         inFlight = Double(tenths.suffix(10).map(\.inFlight).median ?? 0)
         growthPerSecond = tenths.growthPerSecond

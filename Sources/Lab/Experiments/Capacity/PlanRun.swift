@@ -168,7 +168,8 @@ package final class PlanRun {
         if loss == .city, nodes.count == 1, var outage = record.outages.last,
             var search = record.searches.last(where: { $0.loss == .node })
         {
-            (outage.loss, search.loss) = (loss, loss)
+            outage.loss = loss
+            search.loss = loss
             record.outages.append(outage)
             record.searches.append(search)
             return false

@@ -13,7 +13,8 @@ extension PlanStage {
     ) async throws -> Trial {
         var experiment = try await experiment(at: rate, seconds: seconds, slo)
         if let debtor { experiment.configure = { $0.population.banks = [.init(participant: debtor, share: 1)] } }
-        let (most, late) = (slo.mostInFlight(at: rate), 1 - slo.quantile)
+        let most = slo.mostInFlight(at: rate)
+        let late = 1 - slo.quantile
         // Counts the seconds in which too many payments were in flight. All payments of these seconds are late.
         let crowded = { @Sendable (tenths: [LoadInterval]) in Double(tenths.count { Double($0.inFlight) > most }) / 10 }
         experiment.isWarm = { $0.isSteady || $0.count >= 20 && crowded(Array($0.suffix(10))) == 1 }
@@ -82,7 +83,8 @@ extension PlanStage {
             scenario.steps = [.init(1, .at(scenario.load.steady), try await powerOff(loss), seconds: seconds)]
         }
         var experiment = Experiment(scenario, on: testbed)
-        (experiment.stopsTestbed, experiment.heals) = (false, false)
+        experiment.stopsTestbed = false
+        experiment.heals = false
         experiment.lateLimitMs = slo?.milliseconds
         experiment.isWarm = \.isSteady
         return experiment

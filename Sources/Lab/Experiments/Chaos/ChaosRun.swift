@@ -50,7 +50,8 @@ package struct ChaosRun: Sendable {
         try FileStore.makeDirectory(directory)
         // This removes only an empty directory.
         defer { rmdir(directory) }
-        let (own, log) = (Workspace(path: "\(directory)/cluster"), log)
+        let own = Workspace(path: "\(directory)/cluster")
+        let log = log
         let scenario = try await scenario.withMeasuredRate(in: scenario.cluster == nil ? existing : own, log: log)
         if let shape = scenario.cluster { log("making a cluster of \(shape.nodes) nodes in \(own.root)") }
         let testbed =
@@ -58,7 +59,8 @@ package struct ChaosRun: Sendable {
             ? try await Testbed.attach(to: existing) { log("    \($0)") }
             : try await Testbed.start(for: scenario, in: own) { log("    \($0)") }
         var experiment = Experiment(scenario, on: testbed)
-        (experiment.journal, experiment.checksBooks) = (journal, true)
+        experiment.journal = journal
+        experiment.checksBooks = true
         experiment.progress = { log($0.text) }
         do {
             log(LoadInterval.heading)

@@ -27,7 +27,8 @@ extension Evaluation {
             func recover(from moment: Double?) -> SteadyState.Recovery? {
                 fault.failure == nil ? moment.map(steady.recovery) : nil
             }
-            let (recovery, recoveryAfterHealing) = (recover(from: fault.begin), recover(from: fault.end))
+            let recovery = recover(from: fault.begin)
+            let recoveryAfterHealing = recover(from: fault.end)
             let positions = [recovery, recoveryAfterHealing].compactMap { $0 }.flatMap { Array($0.tenths) }
             let lateTenths = Set(positions.filter { steady.late(in: $0) > 0 })
 

@@ -53,7 +53,8 @@ extension Evaluation {
 
     /// What was tested.
     var title: String {
-        let (first, last) = (run.nodes.filter { $0.joined == nil }, run.nodes.filter { $0.left == nil })
+        let first = run.nodes.filter { $0.joined == nil }
+        let last = run.nodes.filter { $0.left == nil }
         let cities = Set(last.map(\.city)).count
         let spread = cities > 1 ? " in \(cities) cities" : ""
         let seconds = Int((run.tenths.last?.end ?? 0).rounded())

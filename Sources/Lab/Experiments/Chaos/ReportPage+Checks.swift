@@ -33,7 +33,8 @@ extension ReportPage {
         let agree = audit.flatMap { $0.verdict == .unknown ? nil : $0.verdict == .valid }
         let isLive = run.interrupted ? nil : run.lastingOutage == nil
         let gateways = (run.scenario.gateways == nil ? [] : GatewayCheck.Invariant.allCases).map { invariant in
-            let (check, sent) = (run.gateways, run.gateways?.sent ?? 0)
+            let check = run.gateways
+            let sent = run.gateways?.sent ?? 0
             return row(
                 "Gateways: \(invariant.text).", sent.counted("id"), check.map { $0.violations[invariant] == nil })
         }

@@ -24,8 +24,10 @@ extension ReportPage {
     /// Charts the outages from a second before the fault until four seconds after it, or a second after its last
     /// outage.
     private static func outageChart(_ row: Evaluation.Row, _ run: RunRecord, room: Int) -> Markup {
-        let (fault, last) = (row.fault, row.shardOutages.map(\.end).max() ?? 0)
-        let (begin, end) = (max(fault.begin - 1, 0), min(max(fault.begin + 4, last + 1), length(of: run)))
+        let fault = row.fault
+        let last = row.shardOutages.map(\.end).max() ?? 0
+        let begin = max(fault.begin - 1, 0)
+        let end = min(max(fault.begin + 4, last + 1), length(of: run))
         guard end > begin else { return "" }
         let band = Axis.Band(begin: fault.begin, end: fault.end ?? end, name: "", text: "")
         let axis = Axis(from: begin, to: end, bands: [band])

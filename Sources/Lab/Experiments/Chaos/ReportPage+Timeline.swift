@@ -86,9 +86,11 @@ extension ReportPage {
     /// The outages of a shard within a time, and the times between them. Of very many, only the longest have room.
     static func service(of shard: ShardID, in time: ClosedRange<Double>, _ run: RunRecord) -> [Lane.Span] {
         let outages = run.outages.filter { $0.shard == shard && $0.overlaps(time) }.sorted { $0.seconds > $1.seconds }
-        var (spans, since) = ([Lane.Span](), time.lowerBound)
+        var spans = [Lane.Span]()
+        var since = time.lowerBound
         for outage in outages.prefix(60).sorted(by: { $0.begin < $1.begin }) {
-            let (begin, end) = (max(outage.begin, since), min(outage.end, time.upperBound))
+            let begin = max(outage.begin, since)
+            let end = min(outage.end, time.upperBound)
             spans += [(since, begin, .flow, ""), (begin, end, .lost, "")]
             since = end
         }

@@ -11,14 +11,19 @@ package struct GatewayBooks: Sendable {
         package var outcomes: [Outcome] = []
 
         package init(debtor: ParticipantID, creditor: ParticipantID, amount: UInt64) {
-            (self.debtor, self.creditor, self.amount) = (debtor, creditor, amount)
+            self.debtor = debtor
+            self.creditor = creditor
+            self.amount = amount
         }
     }
 
     package struct Outcome: Hashable, Sendable {
         let name: String
         let window: WindowID?
-        package init(_ name: String, window: WindowID?) { (self.name, self.window) = (name, window) }
+        package init(_ name: String, window: WindowID?) {
+            self.name = name
+            self.window = window
+        }
 
         var isAccepted: Bool { name == "accepted" }
     }
@@ -32,7 +37,11 @@ package struct GatewayBooks: Sendable {
         let window: WindowID?
 
         package init(bank: ParticipantID, id: String, isDebit: Bool, amount: UInt64, window: WindowID?) {
-            (self.bank, self.id, self.isDebit, self.amount, self.window) = (bank, id, isDebit, amount, window)
+            self.bank = bank
+            self.id = id
+            self.isDebit = isDebit
+            self.amount = amount
+            self.window = window
         }
 
         var text: String { "the \(isDebit ? "debit" : "credit") \(id) of participant \(bank)" }
@@ -83,7 +92,8 @@ package struct GatewayCheck: Codable, Hashable, Sendable {
 
     /// - Parameter leaks: the files with personal data that must have none.
     package init(_ books: GatewayBooks, leaks: [String]) {
-        let (payments, stated) = (books.payments, Set(books.statements))
+        let payments = books.payments
+        let stated = Set(books.statements)
         let found: [Invariant: [String]] = [
             .paidOnce: Self.wrongBookings(books),
             .sameOutcome: payments.filter { Set($0.value.outcomes).count > 1 }.map { id, payment in
@@ -96,7 +106,9 @@ package struct GatewayCheck: Codable, Hashable, Sendable {
         ]
         violations = found.compactMapValues { texts in texts.min().map { Violations(count: texts.count, first: $0) } }
         outcomes = Dictionary(payments.values.compactMap(\.outcomes.first).map { ($0.name, 1) }, uniquingKeysWith: +)
-        (sent, retries, retriesAcrossDays) = (payments.count, books.retries, books.retriesAcrossDays)
+        sent = payments.count
+        retries = books.retries
+        retriesAcrossDays = books.retriesAcrossDays
     }
 
     /// Compares the statements with what the senders were told, and with the ledger.
@@ -110,7 +122,8 @@ package struct GatewayCheck: Codable, Hashable, Sendable {
         }
         let booked = Dictionary(grouping: books.statements) { $0 }.mapValues(\.count)
         var texts = due.union(booked.keys).compactMap { booking -> String? in
-            let (count, wanted) = (booked[booking] ?? 0, due.contains(booking) ? 1 : 0)
+            let count = booked[booking] ?? 0
+            let wanted = due.contains(booking) ? 1 : 0
             return count == wanted ? nil : "\(booking.text) is booked \(count.counted("time")) instead of \(wanted)"
         }
         let debits = due.filter(\.isDebit).reduce(0) { $0 + $1.amount }

@@ -15,7 +15,8 @@ extension GatewayLoad {
     func closeBooks(processes: Int) async throws -> GatewayBooks {
         isSending = false
         try await senders?.value
-        let (orders, lanes) = (orders, 16)
+        let orders = orders
+        let lanes = 16
         try await withThrowingDiscardingTaskGroup { group in
             for lane in 0..<lanes {
                 group.addTask {

@@ -15,7 +15,8 @@ import SuanpanWorkspace
 /// outcome goes to the next gateway, and so does each poll for events.
 actor GatewayLoad {
     static let banks = [4_001, 4_002, 4_003].map { ParticipantID($0) }
-    private static let (responding, withStandIn) = (banks[1], banks[2])
+    private static let responding = banks[1]
+    private static let withStandIn = banks[2]
     /// Each name and each account number contains one of these texts, so a search finds them all.
     static let personalData = (name: "Wang Xiuying", account: "6225880137")
     /// Any other outcome is a bug. With `debitDeclined`, for example, a gateway has not found a message.
@@ -94,7 +95,10 @@ actor GatewayLoad {
     }
 
     /// New ids have the next day from now on. They stay pending until `openDay`.
-    func beginNextDay() { (day, dayCount) = (day.next, 0) }
+    func beginNextDay() {
+        day = day.next
+        dayCount = 0
+    }
 
     /// Does what `suanpan window calendar open-next` does.
     func openDay() async throws -> BusinessDay {
@@ -119,9 +123,11 @@ actor GatewayLoad {
 
     /// The divisors have no common factor, so all combinations occur.
     private func pay(_ number: Int) async throws {
-        let (debtor, creditor) = (Self.banks[number % 3], Self.banks[(number + 1 + number / 3 % 2) % 3])
+        let debtor = Self.banks[number % 3]
+        let creditor = Self.banks[(number + 1 + number / 3 % 2) % 3]
         let isAuthorised = number % 5 < 2 && [Self.responding, Self.withStandIn].contains(creditor)
-        let (amount, person) = (UInt64(100 + number), Self.personalData)
+        let amount = UInt64(100 + number)
+        let person = Self.personalData
         let customer = #""account":"\#(person.account)\#(100_000 + number)","name":"\#(person.name) 王秀英""#
         let fields = #"""
             "debtor":{\#(customer)},"creditor":{"participant":\#(creditor),\#(customer)},
@@ -209,7 +215,8 @@ actor GatewayLoad {
 
     /// Tries the gateways in turn, until one responds with 200. Notes an error and returns `nil` if none will.
     func call<Reply: Decodable>(_ request: HTTPRequest, as bank: ParticipantID, at first: Int) async throws -> Reply? {
-        let (gateways, end) = (clients[bank] ?? [], ContinuousClock.now + .seconds(Run.timeout))
+        let gateways = clients[bank] ?? []
+        let end = ContinuousClock.now + .seconds(Run.timeout)
         for number in first... {
             let response = try? await gateways[number % gateways.count].send(request, timeout: .seconds(15))
             if let response, response.status == .ok, let reply = try? JSON.decode(Reply.self, from: response.bytes) {

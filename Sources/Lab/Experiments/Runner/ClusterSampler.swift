@@ -32,11 +32,15 @@ final class ClusterSampler: Sendable {
 
     /// Runs until it is cancelled.
     func run(every interval: Duration, _ testbed: Testbed, _ clock: RunClock) async {
-        var (topology, text) = (testbed.topology, String?.none)
+        var topology = testbed.topology
+        var text = String?.none
         _ = try? await waitUntil(every: interval, for: .seconds(Int32.max)) {
             // The file follows the map. It is too slow to parse it each time.
             let now = FileStore.read(testbed.workspace.topologyFile)
-            if now != text { (topology, text) = ((try? testbed.workspace.topology()) ?? topology, now) }
+            if now != text {
+                topology = (try? testbed.workspace.topology()) ?? topology
+                text = now
+            }
             let time = clock.now
             if let status = try? await testbed.workspace.survey(topology) {
                 see(Sample(time: time, status: status))

@@ -110,7 +110,8 @@ struct InjectedFault {
     /// Notes how much a counter of the nodes has grown. A node that has started again counts from zero.
     private mutating func count(_ counter: KeyPath<NodeFaultReport, UInt64>, _ what: String, _ status: ClusterStatus) {
         let growth = zip(before, now(status)).reduce(UInt64(0)) { sum, node in
-            let (old, new) = (node.0.faults?[keyPath: counter] ?? 0, node.1.faults?[keyPath: counter] ?? 0)
+            let old = node.0.faults?[keyPath: counter] ?? 0
+            let new = node.1.faults?[keyPath: counter] ?? 0
             return sum + (new >= old ? new - old : new)
         }
         if growth > counted[what] ?? 0 { counted[what] = growth }

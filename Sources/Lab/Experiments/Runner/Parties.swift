@@ -130,7 +130,8 @@ final class Parties {
     /// `nil` if nobody keeps books, or if some payment may still be open.
     func closeBooks(after run: RunRecord) async throws -> BookCheck? {
         guard let bookkeeper, run.lastingOutage == nil, !run.interrupted, run.unknown == 0 else { return nil }
-        let (bureaus, settles) = (readers, scheduled != nil)
+        let bureaus = readers
+        let settles = scheduled != nil
         return try await cancelWhenGracefulShutdown { try await bookkeeper.close(bureaus: bureaus, settles: settles) }
     }
 

@@ -30,7 +30,8 @@ extension Run {
     }
 
     private func watchChange(_ position: Int) async throws {
-        let (state, number) = (changes[position].state, changes[position].record.number)
+        let state = changes[position].state
+        let number = changes[position].record.number
         for node in state.added ?? [] where !record.nodes.contains(where: { $0.id == node.id }) {
             var new = RunRecord.Node(id: node.id, city: node.city)
             new.joined = changes[position].record.begin
@@ -44,7 +45,8 @@ extension Run {
             timeline.finish(number, at: clock.now)
             try await experiment.progress(.over(changes[position].record))
         case (_, .failure(let error))? where state.added == nil:
-            (changes[position].isOver, changes[position].record.failure) = (true, "\(error)")
+            changes[position].isOver = true
+            changes[position].record.failure = "\(error)"
             try await experiment.progress(.missed(changes[position].record))
             try await giveUp(number, "fault \(number) was refused")
         case (_, .failure(let error))?: try await fail(position, "did not finish: \(error)")
@@ -58,7 +60,8 @@ extension Run {
 
     private func noteEnd(of position: Int, at moment: MonotonicTime, moved: Int) {
         var step = changes[position].record
-        (step.end, step.caughtUp) = (clock.seconds(at: moment), clock.seconds(at: moment))
+        step.end = clock.seconds(at: moment)
+        step.caughtUp = clock.seconds(at: moment)
         let names = step.nodes
         if !names.isEmpty { step.evidence.append("\(names.named) \(step.kind == .addNode ? "joined" : "left")") }
         if step.kind == .recover { step.evidence.append("a new epoch began, and its difference was settled") }
@@ -67,7 +70,8 @@ extension Run {
         where step.kind == .decommission && step.nodes.contains(record.nodes[index].id) {
             record.nodes[index].left = step.end
         }
-        (changes[position].record, changes[position].isOver) = (step, true)
+        changes[position].record = step
+        changes[position].isOver = true
     }
 
     private func fail(_ position: Int, _ what: String) async throws {

@@ -82,7 +82,8 @@ extension Run {
 
     /// Finds out whether a fault is over.
     func watch(_ position: Int, _ sample: ClusterSampler.Sample) async throws {
-        let (fault, active) = (faults[position].record, faults[position].active)
+        let fault = faults[position].record
+        let active = faults[position].active
         let isRestart = fault.kind == .restart
         if isRestart, fault.end == nil, try await !supervisor.faults().contains(where: { $0.number == active.number }) {
             return noteEnd(position)
@@ -163,7 +164,8 @@ extension Run {
 
     /// Tells the load which banks and quorums the faults have stopped now.
     func updateExcuses() {
-        let (lasting, status) = (faults.filter(\.lasts).map(\.active), sampler.last.status)
+        let lasting = faults.filter(\.lasts).map(\.active)
+        let status = sampler.last.status
         let stopped = status.shardsWithoutQuorum(during: lasting)
         load.excuses.update(stoppedBanks: lasting.stoppedBanks, shardsWithoutQuorum: stopped)
         for shard in status.shards.map(\.id) {

@@ -49,8 +49,10 @@ extension Run {
         run.withoutQuorum = quorums.all.filter { $0.value == Self.noQuorum }
         run.acceptedByShard = load.acceptedByShard
         run.logs = await logLines(near: run.faults)
-        (run.accepted, run.rejected) = (result.accepted, result.rejectedCount)
-        (run.refused, run.unknown) = (result.refusedCount, result.unknown)
+        run.accepted = result.accepted
+        run.rejected = result.rejectedCount
+        run.refused = result.refusedCount
+        run.unknown = result.unknown
         for (outcome, figures) in result.apart {
             if outcome == Outcome.accepted.name { run.accepted += figures.count } else { run.rejected += figures.count }
         }

@@ -48,7 +48,9 @@ final class Run {
     var logs: [(node: NodeID, lines: NodeLogs)] = []
     private var hasBaseline = false
     private var recovery: Recovery?
-    private var (seenSample, seenTenths, reportedSeconds) = (0.0, 0, 0)
+    private var seenSample = 0.0
+    private var seenTenths = 0
+    private var reportedSeconds = 0
 
     var testbed: Testbed { experiment.testbed }
     var supervisor: SupervisorClient { experiment.testbed.supervisor }
@@ -56,7 +58,8 @@ final class Run {
 
     /// Starts the load, and returns when its warm-up is over.
     init(_ experiment: Experiment, _ parties: Parties) async throws {
-        let (scenario, testbed) = (experiment.scenario, experiment.testbed)
+        let scenario = experiment.scenario
+        let testbed = experiment.testbed
         self.experiment = experiment
         self.parties = parties
         timeline = RunTimeline(scenario.steps)
@@ -196,7 +199,8 @@ final class Run {
         defer { recovery = state }
         guard !state.isOver else { return true }
         let silent = state.silentShards(load.acceptedByShard)
-        let (sample, seconds) = (sampler.last, clock.now - state.begin)
+        let sample = sampler.last
+        let seconds = clock.now - state.begin
         let isHealthy = sample.time > state.begin && sample.status.isOperational
         state.hasBecomeHealthy = state.hasBecomeHealthy || isHealthy && silent.isEmpty && faults.allSatisfy(\.isOver)
         guard state.hasBecomeHealthy else {

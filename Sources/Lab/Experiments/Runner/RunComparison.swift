@@ -45,7 +45,8 @@ package struct RunComparison: Sendable {
         }
 
         var conditions: [(name: String, old: String, new: String)] {
-            let (one, other) = (old.conditions, new.conditions)
+            let one = old.conditions
+            let other = new.conditions
             return Set(one.keys).union(other.keys).sorted().map { ($0, one[$0] ?? "unknown", other[$0] ?? "unknown") }
         }
     }
@@ -55,7 +56,8 @@ package struct RunComparison: Sendable {
     package private(set) var warnings: [String] = []
 
     package init(old: RunFile, new: RunFile) {
-        let (old, new) = (Subject.all(in: old), Subject.all(in: new))
+        let old = Subject.all(in: old)
+        let new = Subject.all(in: new)
         let isSingle = old.count == 1 && new.count == 1
         pairs = new.compactMap { run in
             old.first { isSingle || $0.name == run.name }.map { Pair(old: $0, new: run) }

@@ -15,7 +15,10 @@ package struct RunFile: Codable, Sendable {
     /// What follows from the plan. It is written for scripts.
     package var forecast: Forecast.Summary?
 
-    package init(runs: [RunRecord] = [], plan: PlanRecord? = nil) { (self.runs, self.plan) = (runs, plan) }
+    package init(runs: [RunRecord] = [], plan: PlanRecord? = nil) {
+        self.runs = runs
+        self.plan = plan
+    }
 
     /// - Parameter path: a file, or the directory of a chaos run.
     package init(path: String) throws(Failure) {

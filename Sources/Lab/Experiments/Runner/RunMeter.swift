@@ -7,14 +7,17 @@ struct RunMeter {
     private let testbed: Testbed
     /// The first and the newest reading of each process. A node that starts again is another process.
     private var readings: [(name: String, pid: Int32, first: ProcessUse, last: ProcessUse)] = []
-    private var (own, host, throttledSeconds) = (ProcessUse(), HostTime(), 0.0)
+    private var own = ProcessUse()
+    private var host = HostTime()
+    private var throttledSeconds = 0.0
 
     init(_ testbed: Testbed) {
         self.testbed = testbed
     }
 
     mutating func begin() async throws {
-        (own, host) = (.own, Host.time)
+        own = .own
+        host = Host.time
         await read(try await testbed.supervisor.children())
         for position in readings.indices { readings[position].first = readings[position].last }
         throttledSeconds = try await testbed.status().cpuLimit?.throttledSeconds ?? 0

@@ -12,7 +12,10 @@ package struct RunFigure: Sendable {
     /// `nil` if the run has not measured it.
     init?(_ name: String, _ value: Double?, _ aim: Change.Aim = .low, _ text: @escaping @Sendable (Double) -> String) {
         guard let value else { return nil }
-        (self.name, self.value, self.aim, self.text) = (name, value, aim, text)
+        self.name = name
+        self.value = value
+        self.aim = aim
+        self.text = text
     }
 }
 
@@ -42,9 +45,8 @@ extension RunRecord {
     var moveFigures: [RunFigure?] {
         guard !mapChanges.isEmpty else { return [] }
         let times = mapChanges.map { ($0.end ?? .infinity) - $0.begin }
-        let (before, during) = (
-            load.sectionP99Ms?[Section.baseline.rawValue], load.sectionP99Ms?[Section.moves.rawValue]
-        )
+        let before = load.sectionP99Ms?[Section.baseline.rawValue]
+        let during = load.sectionP99Ms?[Section.moves.rawValue]
         return zip(mapChanges, times).map {
             RunFigure("step \($0.number), \($0.kind.rawValue)", $1, .low, Readable.seconds)
         }

@@ -88,7 +88,8 @@ struct RunningChange {
         let after = try await editor.watch(plan) { progress in
             shared.state.withLock { state in
                 if progress.movesLeft != state.progress?.movesLeft || progress.share > best {
-                    (best, state.advanced) = (progress.share, Clocks.monotonic())
+                    best = progress.share
+                    state.advanced = Clocks.monotonic()
                 }
                 state.progress = progress
             }

@@ -17,7 +17,8 @@ extension Scenario {
         let testbed = try await cluster == nil ? Testbed.attach(to: workspace) : Testbed.start(for: self, in: workspace)
         var experiment = Experiment(trial, on: testbed)
         // The journal and the books cost CPU time, which the run will lack too.
-        (experiment.journal, experiment.checksBooks) = (testbed.isOwn ? testbed.journal : nil, subscribers != nil)
+        experiment.journal = testbed.isOwn ? testbed.journal : nil
+        experiment.checksBooks = subscribers != nil
         experiment.stopsTestbed = false
         let run: RunRecord
         do {
@@ -33,7 +34,8 @@ extension Scenario {
             throw Failure(.experiment, "the cluster served no payment in the trial: give the load a 'rate' in TPS")
         }
         var scenario = self
-        (scenario.load.rate, scenario.load.percent) = ((capacity * Double(percent) / 100).roughRate, nil)
+        scenario.load.rate = (capacity * Double(percent) / 100).roughRate
+        scenario.load.percent = nil
         scenario.load.capacity = Int(capacity)
         scenario.load.isOverload = load.isOverload || percent > 100
         log("    capacity \(Readable.whole(capacity)) TPS, so the rate is \(scenario.load.rate!.grouped) TPS")
@@ -42,10 +44,17 @@ extension Scenario {
 
     private var trial: Scenario {
         var trial = self
-        (trial.steps, trial.gateways) = ([], nil)
-        (trial.load.rate, trial.load.percent, trial.load.from, trial.load.until) = (nil, nil, nil, nil)
+        trial.steps = []
+        trial.gateways = nil
+        trial.load.rate = nil
+        trial.load.percent = nil
+        trial.load.from = nil
+        trial.load.until = nil
         // A shorter trial would end before the first checkpoints, which the run has to pay for.
-        (trial.load.warmUp, trial.load.seconds, trial.load.payments, trial.load.stored) = (2, 8, nil, nil)
+        trial.load.warmUp = 2
+        trial.load.seconds = 8
+        trial.load.payments = nil
+        trial.load.stored = nil
         // With more in flight, authorisation requests would time out in the queues of a slow cluster.
         if banks != nil { trial.load.inFlight = load.inFlight ?? 16_384 }
         return trial

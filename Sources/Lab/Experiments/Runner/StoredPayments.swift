@@ -23,7 +23,8 @@ struct StoredPayments {
         let payments = NumberedPayments(population, day: try await client.payableDay(of: ShardID(1)), ascending: 0..<0)
         for part in 0..<Self.parts {
             let numbers = count * part / Self.parts..<count * (part + 1) / Self.parts
-            let (first, rest) = (numbers.prefix(Self.sampled).map(payments.payment), numbers.dropFirst(Self.sampled))
+            let first = numbers.prefix(Self.sampled).map(payments.payment)
+            let rest = numbers.dropFirst(Self.sampled)
             for (payment, completion) in zip(first, try await client.submit(first, within: .seconds(Run.timeout))) {
                 guard case .decided(let decision) = completion.result, decision.outcome == .accepted else {
                     throw Failure(.experiment, "a payment to be stored was not accepted: \(completion.result)")

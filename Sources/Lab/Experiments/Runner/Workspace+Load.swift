@@ -47,7 +47,8 @@ extension Workspace {
         // The wallet's certificate would add to the connections that were asked for.
         guard load.connections == nil, running.contains(where: { $0.child.gateway != nil }) else { return }
         load.identities += Access.identities([foreign.wallet], self)
-        let (rates, currency) = (RateFile(path: ratesFile), ForeignParticipants.currency)
+        let rates = RateFile(path: ratesFile)
+        let currency = ForeignParticipants.currency
         load.abroad.wallet = LoadAbroad.Wallet(
             foreign.wallet, currency: currency, receiver: foreign.foreignProvider, provider: foreign.domesticProvider
         ) { amount in
@@ -61,7 +62,8 @@ extension Workspace {
     /// certificate.
     private func population(_ client: SuanpanClient) async throws -> Population {
         var population = Population.generate(count: Population.minimumCount)
-        (population.participants, population.permissions) = ([], [])
+        population.participants = []
+        population.permissions = []
         for item in try await client.list(.participants) + client.list(.permissions) {
             if case .participant(let one) = item, one.status == .active { population.participants.append(one) }
             if case .permission(let one) = item, one.status == .active { population.permissions.append(one) }

@@ -24,9 +24,11 @@ package struct CPUCgroups: Hashable, Sendable {
     package init?(root: String = "/sys/fs/cgroup") {
         // If a machine has both versions, the first one has the controllers.
         if FileStore.exists("\(root)/cpu/cpu.cfs_quota_us") {
-            (version, top) = (.one, "\(root)/cpu")
+            version = .one
+            top = "\(root)/cpu"
         } else if FileStore.exists("\(root)/cgroup.controllers") {
-            (version, top) = (.two, root)
+            version = .two
+            top = root
         } else {
             return nil
         }

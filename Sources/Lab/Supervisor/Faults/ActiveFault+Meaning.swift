@@ -21,7 +21,10 @@ extension ActiveFault {
             self.init(kind: .bank, nodes: [], text: "outage of all banks", action: .kill, holds: names)
         case .bank(let bank?):
             self.init(kind: .bank, nodes: [], text: "outage of bank \(bank)", bank: bank)
-            if children.contains("bank-\(bank)") { (action, holds) = (.kill, ["bank-\(bank)"]) }
+            if children.contains("bank-\(bank)") {
+                action = .kill
+                holds = ["bank-\(bank)"]
+            }
         case .centralBank:
             self.init(kind: .centralBank, nodes: [], text: "outage of the central bank", stopsCentralBank: true)
         case .gateway(let number):
@@ -43,7 +46,8 @@ extension ActiveFault {
         case .partition(let meant), .reset(let meant):
             let links = try FaultyLinks(meant, in: status)
             var way = NodeFaults.Way()
-            (way.isPartitioned, way.breaks) = (fault.kind == .partition, fault.kind == .reset)
+            way.isPartitioned = fault.kind == .partition
+            way.breaks = fault.kind == .reset
             let name = way.breaks ? "connection resets" : "partition"
             self.init(
                 kind: fault.kind, nodes: links.nodes, text: "\(name) \(links.text)",

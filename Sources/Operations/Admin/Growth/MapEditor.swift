@@ -53,7 +53,8 @@ package struct MapEditor: Sendable {
             census = try await self.census()
             return false
         }
-        let (map, ports) = (census.map, PortReservation())
+        let map = census.map
+        let ports = PortReservation()
         func plan(_ edit: MapEdit, _ preview: Preview? = nil) -> GrowthPlan {
             GrowthPlan(
                 change: change, edit: edit, isUnderWay: preview == nil, before: map,
@@ -207,7 +208,8 @@ package struct MapEditor: Sendable {
                     var now = GrowthProgress(census, since: first.map { ($0.progress, .now - $0.at) })
                     if now.blockers.isEmpty { first = first ?? (now, .now) }
                     if let absent = plan.added.first(where: { census.report(of: $0.id) == nil }) {
-                        (now.blockers, now.secondsLeft) = (["node \(absent.id) has not joined yet"], nil)
+                        now.blockers = ["node \(absent.id) has not joined yet"]
+                        now.secondsLeft = nil
                     }
                     report(now)
                 }

@@ -71,7 +71,9 @@ extension ClusterStatus {
     /// the nodes must not wait for those too: a full table or a ledger time that is ahead may last for hours.
     package var isOperational: Bool {
         var status = self
-        (status.banks, status.gateways, status.isCardLinkReady) = (nil, nil, nil)
+        status.banks = nil
+        status.gateways = nil
+        status.isCardLinkReady = nil
         status.blockers = blockers?.filter(\.reason.kind.stopsShard)
         return status.health.level == .healthy
     }

@@ -40,7 +40,8 @@ extension ClusterStatus {
                     shard: $0.move.shard, from: $0.move.from, to: $0.move.to,
                     share: $0.share.rounded(places: 2))
             }
-            (leaving, dead) = (map.leaving, census.dead)
+            leaving = map.leaving
+            dead = census.dead
             isRebalancing = map.wantsRebalance
             if moves.isEmpty, leaving.isEmpty, dead.isEmpty, !isRebalancing { return nil }
             progress = GrowthProgress(census)

@@ -282,7 +282,10 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     private static func lags(_ groups: [Group], reports: [NodeStatus]) -> [NodeID: UInt64] {
         var leaders: [ShardID: NodeID] = [:]
         var members: [ShardID: [NodeID]] = [:]
-        for group in groups { (leaders[group.id], members[group.id]) = (group.leader, group.replicas) }
+        for group in groups {
+            leaders[group.id] = group.leader
+            members[group.id] = group.replicas
+        }
         var lags: [NodeID: UInt64] = [:]
         var unknown: Set<NodeID> = []
         for report in reports {

@@ -115,7 +115,8 @@ private struct LogFile {
 
     /// Where the last `count` complete lines begin.
     private static func start(ofLast count: Int, _ file: Int32, size: Int) -> Int {
-        var (end, newlines) = (size, 0)
+        var end = size
+        var newlines = 0
         while end > 0 {
             let start = max(0, end - 65_536)
             let bytes = FileStore.bytes(of: file, from: start, to: end)

@@ -96,7 +96,8 @@ package struct Nodes: Sendable {
         }
         Self.maps.withLock { $0[workspace] = newer }
         let new = newer.topology.nodes.filter { !topology.nodes.contains($0) }.map(\.id)
-        (map, topology) = (newer, newer.topology)
+        map = newer
+        topology = newer.topology
         try? workspace.follow(newer)
         replies.merge(await statuses(of: new, processes)) { $1 }
         return replies.filter { topology.node($0.key) != nil }

@@ -32,7 +32,8 @@ extension DirectoryFile {
                 if !named.contains("name") { new.name = old.name }
                 if !named.contains("bic") { new.bic = old.bic }
                 if !named.contains("memberId") {
-                    (new.clearingSystem, new.memberID) = (old.clearingSystem, old.memberID)
+                    new.clearingSystem = old.clearingSystem
+                    new.memberID = old.memberID
                 }
                 changes[position] = .profile(new)
             default: break
@@ -43,7 +44,10 @@ extension DirectoryFile {
     /// Lines for people: what each row changes, who stays in default, and last the numbers of rows.
     package func differences(from present: [DirectoryChange]) -> [String] {
         let known = Self.byKey(present)
-        var (text, added, changed, rows) = ([String](), 0, 0, 0)
+        var text = [String]()
+        var added = 0
+        var changed = 0
+        var rows = 0
         for (position, change) in changes.enumerated() {
             // A profile is a part of its participant's row.
             if case .profile = change { continue }

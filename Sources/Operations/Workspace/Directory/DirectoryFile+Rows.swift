@@ -108,10 +108,13 @@ struct RowReader {
             participant: participant, name: texts[0], bic: texts[1], clearingSystem: texts[2], memberID: texts[3])
         // Each part is checked alone, so that an error names its column. A row without a name keeps the present one.
         let valid = ParticipantProfile(participant: participant, name: "-")
-        var (name, bic, member) = (valid, valid, valid)
+        var name = valid
+        var bic = valid
+        var member = valid
         if !whole.name.isEmpty { name.name = whole.name }
         bic.bic = whole.bic
-        (member.clearingSystem, member.memberID) = (whole.clearingSystem, whole.memberID)
+        member.clearingSystem = whole.clearingSystem
+        member.memberID = whole.memberID
         let memberColumn = member.error == .clearingSystem ? "clearingSystem" : "memberId"
         for (column, part) in [("name", name), ("bic", bic), (memberColumn, member)] {
             if let reason = part.inputError { report(column, reason) }

@@ -34,7 +34,8 @@ package struct ParticipantNames: Sendable {
     /// The one participant that has this name, BIC or `SYSTEM:member id`, in any case. It never guesses, because the
     /// result decides who is paid.
     package func participant(_ text: String, flag: String) throws(Failure) -> ParticipantID {
-        let (lower, upper) = (text.lowercased(), text.uppercased())
+        let lower = text.lowercased()
+        let upper = text.uppercased()
         // A BIC of 8 characters has the branch code XXX. A member id has a colon.
         let identifier = upper.count == 8 && !upper.contains(":") ? upper + "XXX" : upper
         let all = profiles.values.sorted { $0.participant < $1.participant }

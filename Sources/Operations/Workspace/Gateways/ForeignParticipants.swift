@@ -22,7 +22,10 @@ package struct ForeignParticipants: Codable, Hashable, Sendable {
 
     init(after last: ParticipantID) {
         let ids = (1...4).map { ParticipantID(last.rawValue + $0) }
-        (wallet, foreignProvider, domesticProvider, cardNetwork) = (ids[0], ids[1], ids[2], ids[3])
+        wallet = ids[0]
+        foreignProvider = ids[1]
+        domesticProvider = ids[2]
+        cardNetwork = ids[3]
     }
 
     /// EUR 1.00 buys CNY 7.75. Above CNY 200.00, the fee is 3%.

@@ -12,7 +12,8 @@ package struct RunningGateway: Codable, Sendable {
     package let participants: [GatewayFile.Participant]
 
     package init(address: String, participants: [GatewayFile.Participant]) {
-        (self.address, self.participants) = (address, participants)
+        self.address = address
+        self.participants = participants
     }
 }
 

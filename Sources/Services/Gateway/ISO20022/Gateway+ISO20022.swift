@@ -17,7 +17,8 @@ extension Gateway {
             guard !call.parties.isEmpty else {
                 throw Problem(.forbidden, "this gateway serves no participant of yours")
             }
-            let (inbound, wait) = (try InboundMessage(Array(call.request.body.readableBytesView)), try call.wait())
+            let inbound = try InboundMessage(Array(call.request.body.readableBytesView))
+            let wait = try call.wait()
             message = inbound
             let content = try inbound.content(schemas: schemas)
             call.lookUpsOfTransaction = max(50, Self.mostCandidates / content.count)
@@ -73,7 +74,8 @@ extension Gateway {
     private func submission(_ transfer: CreditTransfer, timeout: Duration, _ call: Call, _ agents: AgentDirectory)
         throws -> Submission
     {
-        let (amount, path) = (transfer.amount, transfer.path)
+        let amount = transfer.amount
+        let path = transfer.path
         let senders = try call.senders(transfer.sender, in: amount.currency, agents, at: path)
         let receivers = agents.participants(transfer.receiver, in: amount.currency)
         guard senders.count == 1, receivers.count <= 1 else {
@@ -111,7 +113,8 @@ extension Gateway {
     }
 
     private func submission(_ refund: PaymentReturn, _ call: Call) async throws -> Submission {
-        let (amount, path) = (refund.amount, refund.original.path)
+        let amount = refund.amount
+        let path = refund.original.path
         let original = try await original(of: refund, call)
         if let receiver = refund.original.receiver {
             let payer = original.record.id.debtor

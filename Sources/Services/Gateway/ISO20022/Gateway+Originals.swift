@@ -179,7 +179,8 @@ extension OriginalReference {
 
     /// Whether nothing that it states contradicts the payment.
     fileprivate func fits(_ payment: PaymentView) -> Bool {
-        let (record, id) = (payment.record, payment.record.id)
+        let record = payment.record
+        let id = payment.record.id
         func isReference(_ text: String) -> Bool {
             let named = PaymentID(debtor: id.debtor, instructing: id.instructing, day: id.day, isoReference: text)
             return named.transaction == id && named.names(record, message: payment.message)

@@ -50,8 +50,11 @@ final class GatewayListener {
         on loop: any EventLoop
     ) throws {
         self.loop = loop
-        (self.service, self.limits, self.credentials) = (service, limits, credentials)
-        (self.cluster, self.log) = (cluster, log)
+        self.service = service
+        self.limits = limits
+        self.credentials = credentials
+        self.cluster = cluster
+        self.log = log
         tls = try TLSContext(role: .server, credentials: credentials)
         connections = Quota("connections", limits.connections)
         requests = Quota("requests", limits.requests)
@@ -142,7 +145,8 @@ final class GatewayListener {
         } catch {
             // Revocations must count even while the gateway's own certificate is revoked, or its key is wrong.
             var trust = next
-            (trust.certificatePEM, trust.keyPEM) = (credentials.certificatePEM, credentials.keyPEM)
+            trust.certificatePEM = credentials.certificatePEM
+            trust.keyPEM = credentials.keyPEM
             if trust != credentials { try? reload(trust) }
             throw error
         }

@@ -34,8 +34,14 @@ package final class GatewayServer: Sendable {
         credentials: @escaping @Sendable () throws -> TLSCredentials, cluster: ClusterID, limits: GatewayLimits? = nil,
         log: Logger
     ) {
-        (self.service, self.host, self.port, self.adminPort) = (service, host, port, adminPort)
-        (self.adminHost, self.credentials, self.cluster, self.log) = (adminHost, credentials, cluster, log)
+        self.service = service
+        self.host = host
+        self.port = port
+        self.adminPort = adminPort
+        self.adminHost = adminHost
+        self.credentials = credentials
+        self.cluster = cluster
+        self.log = log
         self.limits = limits ?? GatewayLimits(descriptors: Int(clamping: suanpan_raise_descriptor_limit()))
     }
 

@@ -32,7 +32,9 @@ package struct Archive: Sendable {
         guard let progress = try files.load(ExportProgress.self, from: "cursor") else {
             throw Failure(.notFound, "no archive in \(path): run 'suanpan oversight export --once', or give --archive")
         }
-        (folder, duckDB, cluster) = (files.path, try DuckDB(), ClusterID(String(progress.cursor.prefix(32))))
+        folder = files.path
+        duckDB = try DuckDB()
+        cluster = ClusterID(String(progress.cursor.prefix(32)))
         lostParts = try files.numbered(Epoch.self, in: "lost").flatMap { _, epoch in
             try files.names(in: epoch).filter { $0.hasSuffix(".parquet") }.map { "\(epoch)/\($0)" }
         }

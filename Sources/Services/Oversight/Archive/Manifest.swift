@@ -14,7 +14,9 @@ struct Manifest: Codable {
 
         init(_ path: String, in folder: ArchiveFolder) throws {
             let content = try folder.read(path)
-            (self.path, bytes, sha256) = (path, content.count, Digest(of: content).description)
+            self.path = path
+            bytes = content.count
+            sha256 = Digest(of: content).description
         }
     }
 

@@ -25,7 +25,8 @@ extension ArchiveWriter {
     package func check(
         _ reports: [[SettlementRow]?], state: NetworkState, togetherThrough corrected: WindowID = .zero
     ) async throws -> [(window: WindowID, outcomes: Int)] {
-        let (windows, staging) = (Array(zip(checked.following, reports)), try Staging(in: folder))
+        let windows = Array(zip(checked.following, reports))
+        let staging = try Staging(in: folder)
         // After a crash, a window may have its manifest already.
         let lost = windows.filter { $1 == nil && folder.status(ArchiveFolder.manifest($0)) == nil }.map(\.0)
         for window in lost { try await addGap(window...window, "the cluster no longer kept the closed report") }

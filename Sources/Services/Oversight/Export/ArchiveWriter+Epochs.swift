@@ -32,7 +32,8 @@ extension ArchiveWriter {
     /// - Precondition: neither `write` nor `check` runs.
     package func enter(_ next: FeedCursor, lostAfter: [ShardID: WallTime], changed: WindowID) async throws -> Int {
         let epoch = (1...next.shardCount).map { next.epoch(of: ShardID(UInt16($0))) }.max() ?? .zero
-        let (aside, staging) = (ArchiveFolder.lost(in: epoch), try Staging(in: folder))
+        let aside = ArchiveFolder.lost(in: epoch)
+        let staging = try Staging(in: folder)
         let parts = try await lostParts(from: next, after: lostAfter)
         var first = max(WindowID(1), min(changed, parts.map(\.window).min() ?? changed, checked.next))
         first = manifest(of: first)?.togetherFrom ?? first

@@ -34,7 +34,8 @@ package final class ArchiveWriter: Sendable {
     package init(folder path: String, start: FeedCursor, duckDB: DuckDB) async throws {
         let folder = ArchiveFolder(path)
         try folder.makeFolder("")
-        (self.folder, self.duckDB) = (folder, duckDB)
+        self.folder = folder
+        self.duckDB = duckDB
         lock = open(folder["lock"], O_RDWR | O_CREAT | O_CLOEXEC, 0o666)
         let code = errno
         state = Mutex((start, .zero, []))
@@ -93,7 +94,8 @@ package final class ArchiveWriter: Sendable {
 
     /// Writes a part for each shard and window, usually all with one process. Then it stores the cursor.
     package func write(_ batch: OutcomeBatch) async throws {
-        let (start, next) = (cursor, checked.next)
+        let start = cursor
+        let next = checked.next
         var windows = batch.rows.keys.sorted()[...]
         for window in windows where window < next { try await addGap(window...window, "outcomes came after its check") }
         if let last = batch.expiredThrough {
@@ -128,9 +130,13 @@ package final class ArchiveWriter: Sendable {
     func store(cursor: FeedCursor? = nil, checked: WindowID? = nil) async throws {
         try await onThread { [self] in
             try storing.withLock { _ in
-                let (cursor, checked) = (cursor ?? self.cursor, checked ?? self.checked)
+                let cursor = cursor ?? self.cursor
+                let checked = checked ?? self.checked
                 try folder.store(ExportProgress(cursor: cursor.description, checked: checked), as: "cursor")
-                state.withLock { ($0.cursor, $0.checked) = (cursor, checked) }
+                state.withLock {
+                    $0.cursor = cursor
+                    $0.checked = checked
+                }
             }
         }
     }

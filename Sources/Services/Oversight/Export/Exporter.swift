@@ -58,7 +58,9 @@ package final class Exporter: Sendable {
     /// - Parameter client: has a regulator's certificate.
     package init(_ client: SuanpanClient, folder: String, emit: @escaping @Sendable (Event) -> Void) async throws {
         let writer = try await ArchiveWriter(folder: folder, start: .start(of: client.topology), duckDB: DuckDB())
-        (self.client, self.writer, self.emit) = (client, writer, emit)
+        self.client = client
+        self.writer = writer
+        self.emit = emit
         shared = Mutex(Shared(batch: OutcomeBatch(cursor: writer.cursor), reported: Set(writer.gaps)))
     }
 
@@ -109,9 +111,11 @@ package final class Exporter: Sendable {
 
     private func follow() async throws {
         let start = shared.withLock { $0.batch.cursor }
-        var (news, entered) = (NewEpoch(cursor: start), Set<ShardID>())
+        var news = NewEpoch(cursor: start)
+        var entered = Set<ShardID>()
         for try await events in client.events(filter: .instructed, from: start) {
-            let (shard, epoch) = (events.shard, events.cursor.epoch(of: events.shard))
+            let shard = events.shard
+            let epoch = events.cursor.epoch(of: events.shard)
             if entered.contains(shard) {
                 // After an interrupted disaster recovery, all shards move to the epoch of the next attempt.
                 if epoch == news.cursor.epoch(of: shard) { continue } else { return }
@@ -142,7 +146,8 @@ package final class Exporter: Sendable {
     private func write() async throws {
         var due = ContinuousClock.now + Self.longestWait
         while true {
-            let (stored, news) = (writer.cursor, shared.withLock { $0.news })
+            let stored = writer.cursor
+            let news = shared.withLock { $0.news }
             let batch = shared.withLock { shared -> OutcomeBatch? in
                 let batch = shared.batch
                 let isWanted = shared.wanted.map { covers(batch.cursor, $0) && !covers(stored, $0) } ?? false
@@ -180,7 +185,8 @@ package final class Exporter: Sendable {
             do {
                 if corrected == nil {
                     let open = try await client.windows().open
-                    var (ends, through) = (writer.cursor, WindowID.zero)
+                    var ends = writer.cursor
+                    var through = WindowID.zero
                     for shard in client.clearingShards {
                         let status = try await client.report(of: shard, window: .zero)
                         ends.set(shard, to: last == nil ? status.next : .zero, in: status.epoch)
@@ -191,8 +197,12 @@ package final class Exporter: Sendable {
                         emit(.waiting("after a loss, the windows up to \(through) are checked together: cut it off"))
                     }
                     switch goal {
-                    case .present: (last, end) = (isHeld ? .zero : open - 1, ends)
-                    case .window(let window): (last, end) = (window, ends)
+                    case .present:
+                        last = isHeld ? .zero : open - 1
+                        end = ends
+                    case .window(let window):
+                        last = window
+                        end = ends
                     case nil: break
                     }
                     corrected = through

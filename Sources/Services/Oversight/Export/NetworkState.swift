@@ -14,8 +14,11 @@ package struct NetworkState: Sendable {
         participants: [Participant] = [], profiles: [ParticipantProfile] = [], merchants: [Merchant] = [],
         positions: [PositionReply] = [], time: WallTime = .zero
     ) {
-        (self.participants, self.profiles, self.merchants) = (participants, profiles, merchants)
-        (self.positions, self.time) = (positions, time)
+        self.participants = participants
+        self.profiles = profiles
+        self.merchants = merchants
+        self.positions = positions
+        self.time = time
     }
 
     /// The rows for `Columns.tables`, but for the reports.

@@ -52,7 +52,8 @@ package struct Declarations: Sendable {
     private mutating func read(_ bytes: [UInt8], name: String) -> [FileError] {
         var errors: [FileError] = []
         let table = CSVTable(bytes: bytes, known: Self.required + Self.amounts, errors: &errors)
-        let (amounts, header) = (Self.amounts.filter { table.columns[$0] != nil }, table.columns)
+        let amounts = Self.amounts.filter { table.columns[$0] != nil }
+        let header = table.columns
         guard amounts.count == 1, Self.required.allSatisfy({ header[$0] != nil }), header.repeated.isEmpty else {
             let reason = "name the columns participant, day, currency, and owedDecimal or owedMinorUnits, each once"
             return errors.isEmpty ? [FileError(line: 1, reason: reason)] : errors

@@ -56,7 +56,8 @@ extension Report {
         if let drawn = bars[section.name] {
             let looks: [Bars.Look] = [.blue, .orange]
             let values = drawn.map { section[$0].prefix(shown.count).map { Double($0) ?? 0 } }
-            let (low, high) = (min(values.joined().min() ?? 0, 0), values.joined().max() ?? 1)
+            let low = min(values.joined().min() ?? 0, 0)
+            let high = values.joined().max() ?? 1
             let keys: [Markup] = zip(drawn, looks).map {
                 "<span class='key \($1.rawValue)'>\(Self.heading(of: $0))</span> "
             }

@@ -36,7 +36,8 @@ package struct Report: Sendable {
     package private(set) var sections: [Section] = []
 
     package init(of archive: Archive, day: BusinessDay? = nil) async throws {
-        (self.day, windows) = (day, archive.completeWindows)
+        self.day = day
+        windows = archive.completeWindows
         gaps = archive.gaps + (try await Self.gaps(before: day, in: archive))
         completeUntil = try await archive.completeUntil()
         declarations = try await Declarations(in: archive)
@@ -97,7 +98,8 @@ package struct Report: Sendable {
 
     /// The main results.
     package var figures: [(value: String, name: String)] {
-        let (submitted, findings) = (self["success"].sum("submitted"), self["reserves"]["finding"])
+        let submitted = self["success"].sum("submitted")
+        let findings = self["reserves"]["finding"]
         let rate = Fixed(100 * Double(self["success"].sum("accepted")) / Double(max(submitted, 1)), 2)
         let recoveries = self["recoveries"]
         return [

@@ -29,7 +29,8 @@ package struct Replay: Sendable {
                 let at = try header.indices(of: Self.columns)
                 while lines.advance() {
                     if let error = lines.error { throw error }
-                    let (row, line) = (at.map(lines.text), lines.number)
+                    let row = at.map(lines.text)
+                    let line = lines.number
                     guard let seconds = UInt32(row[0]) else {
                         throw FileError(line: line, field: "time", reason: "give whole seconds since 1970")
                     }
@@ -39,15 +40,18 @@ package struct Replay: Sendable {
                     } catch {
                         throw FileError(line: line, field: "amount", reason: "\(error)")
                     }
-                    let (payer, payee) = (Self.token(row[1]), Self.token(row[2]))
+                    let payer = Self.token(row[1])
+                    let payee = Self.token(row[2])
                     let id = TransactionID(
                         debtor: bank(of: payer), instructing: first.instructing, day: first.day,
                         sequence: first.sequence + UInt64(payments.count))
                     var payment = Instruction(
                         id: id, kind: .gatewayPayment, amount: amount, currency: currency.number,
                         creditor: bank(of: payee))
-                    (payment.debtorAccount, payment.creditorAccount) = (payer, payee)
-                    (payment.merchant, payment.reference) = (Self.token(row[4]), UInt64(seconds) * 1_000_000)
+                    payment.debtorAccount = payer
+                    payment.creditorAccount = payee
+                    payment.merchant = Self.token(row[4])
+                    payment.reference = UInt64(seconds) * 1_000_000
                     payments.append(payment)
                     label(payer, at: id.debtor, attempt: row[6], pattern: row[5], payment: id)
                     label(payee, at: payment.creditor, attempt: row[7], pattern: row[5], payment: id)

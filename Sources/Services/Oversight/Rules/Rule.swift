@@ -8,7 +8,10 @@ package struct Rule: Sendable {
     package let name: String
     package let sql: String
 
-    package init(name: String, sql: String) { (self.name, self.sql) = (name, sql) }
+    package init(name: String, sql: String) {
+        self.name = name
+        self.sql = sql
+    }
 
     package static let builtIn = Embedded.folder("oversight/rules").map {
         Rule(name: String($0.name.dropLast(".sql".count)), sql: $0.text)
@@ -87,9 +90,11 @@ extension Archive {
     /// Stores a rule's alerts, and returns the new ones, the largest figure first. A known alert gets its present
     /// figure and payments. No alert is ever removed.
     package func store(_ found: [Alert], of rule: Rule) throws -> [Alert] {
-        let (files, name) = (ArchiveFolder(folder), "alerts/\(rule.name).json")
+        let files = ArchiveFolder(folder)
+        let name = "alerts/\(rule.name).json"
         let stored = try files.load([Alert].self, from: name) ?? []
-        let (storedIDs, foundIDs) = (Set(stored.map(\.id)), Set(found.map(\.id)))
+        let storedIDs = Set(stored.map(\.id))
+        let foundIDs = Set(found.map(\.id))
         let all = (found + stored.filter { !foundIDs.contains($0.id) })
             .sorted { ($1.figure, $0.id) < ($0.figure, $1.id) }
         if all != stored {

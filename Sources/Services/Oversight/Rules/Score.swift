@@ -18,7 +18,8 @@ package struct Label: Hashable, Sendable {
         if let error = errors.first { throw error }
         let at = try table.columns.indices(of: columns.dropLast())
         return try table.rows.map { row in
-            let (participant, account) = (row[at[2]], row[at[3]])
+            let participant = row[at[2]]
+            let account = row[at[3]]
             guard let id = UInt32(participant.text) else { throw participant.error("not the id of a participant") }
             guard let token = Int64(account.text) else { throw account.error("not a token, signed as in SQL") }
             return Label(
@@ -60,9 +61,11 @@ package struct Score: Encodable, Hashable, Sendable {
         let alerted = alerts.mapValues { Set($0.map { Account(participant: $0.participant, token: $0.account) }) }
         let byAnyRule = Set(alerted.values.joined())
         let account = { (label: Label) in Account(participant: label.participant, token: "\(label.account)") }
-        let (labelled, patterns) = (Set(key.map(account)), Dictionary(grouping: key, by: \.pattern))
+        let labelled = Set(key.map(account))
+        let patterns = Dictionary(grouping: key, by: \.pattern)
         func score(_ name: String) -> Score {
-            let (own, labels) = (alerted[name] ?? [], patterns[name] ?? [])
+            let own = alerted[name] ?? []
+            let labels = patterns[name] ?? []
             let found = labels.filter { (alerted[name] ?? byAnyRule).contains(account($0)) }
             return Score(
                 name: name, alerted: own.count, labelled: own.intersection(labelled).count,
@@ -77,7 +80,11 @@ package struct Score: Encodable, Hashable, Sendable {
     }
 
     package init(name: String, alerted: Int, labelled: Int, attempts: Int, found: Int) {
-        (self.name, self.alerted, self.labelled, self.attempts, self.found) = (name, alerted, labelled, attempts, found)
+        self.name = name
+        self.alerted = alerted
+        self.labelled = labelled
+        self.attempts = attempts
+        self.found = found
         precision = alerted > 0 ? Double(labelled) / Double(alerted) : nil
         recall = attempts > 0 ? Double(found) / Double(attempts) : nil
     }

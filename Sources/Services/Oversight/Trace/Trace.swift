@@ -19,7 +19,10 @@ package struct Trace: Encodable, Sendable {
         package var payments: Int
 
         package init(hops: Int, seconds: Double, minimum: Int64, payments: Int) {
-            (self.hops, self.seconds, self.minimum, self.payments) = (hops, seconds, minimum, payments)
+            self.hops = hops
+            self.seconds = seconds
+            self.minimum = minimum
+            self.payments = payments
         }
     }
 
@@ -124,14 +127,18 @@ package struct Trace: Encodable, Sendable {
             paid[step.payee] = step.id
         }
         completeUntil = try await archive.completeUntil() ?? .zero
-        (self.currency, amount, gaps, payments) = (currency, found.reduce(0) { $0 + $1.amount }, archive.gaps, found)
+        self.currency = currency
+        amount = found.reduce(0) { $0 + $1.amount }
+        gaps = archive.gaps
+        payments = found
     }
 
     /// Call it once.
     package mutating func follow(within bounds: Bounds, in archive: Archive) async throws {
         let deadline = (stolen.map(\.time.rawValue).max() ?? 0) + UInt64(bounds.seconds * 1e6)
         endsEarly = completeUntil.rawValue < deadline
-        var (newest, hop) = (payments, 0)
+        var newest = payments
+        var hop = 0
         var unfollowed: Set<Place> = []
         while !newest.isEmpty {
             var arrived: [String: Int64] = [:]

@@ -12,7 +12,10 @@ final class BackupFolder: NumberedFiles {
         var ledgerTime: UInt64
 
         init(_ reader: inout ByteReader) throws(DecodeError) {
-            (shard, index, term, ledgerTime) = try (reader.take(), reader.take(), reader.take(), reader.take())
+            shard = try reader.take()
+            index = try reader.take()
+            term = try reader.take()
+            ledgerTime = try reader.take()
         }
     }
 
@@ -65,7 +68,9 @@ final class BackupFolder: NumberedFiles {
             findings.unchecked("\(path) is no backup, or its files 'map-…' are missing")
             return nil
         }
-        (topology, founding, self.findings) = (newest.topology, newest.founding, findings)
+        topology = newest.topology
+        founding = newest.founding
+        self.findings = findings
         files = NodeReader(node: NodeID(0), directory: path, cluster: newest.cluster, shardCount: 0, findings: findings)
     }
 
@@ -106,7 +111,8 @@ final class BackupFolder: NumberedFiles {
                 before: try Mark(&reader), end: try Mark(&reader),
                 length: try reader.count("a piece's length", atMost: Limits.maximumFrameBytes),
                 checksum: try reader.take(), file: UInt32(logFiles.count - 1), offset: offset)
-            let (before, end) = (piece.before, piece.end)
+            let before = piece.before
+            let end = piece.end
             offset += piece.length
             guard before.shard == end.shard, before.index <= end.index, end.index <= 1 << 62, offset < 1 << 31 else {
                 throw DecodeError("a piece from entry \(before.index) to entry \(end.index)")
@@ -117,10 +123,12 @@ final class BackupFolder: NumberedFiles {
     }
 
     private func addBase(_ name: String, _ reader: inout ByteReader) throws(DecodeError) {
-        let (through, _) = try (Mark(&reader), reader.take(8, "the index of a checkpoint"))
+        let through = try Mark(&reader)
+        _ = try reader.take(8, "the index of a checkpoint")
         var base = Base(name: name, through: through, first: try reader.take())
         for _ in 0..<(try reader.take(UInt32.self)) {
-            let (kind, shard) = try (reader.take(UInt8.self), reader.take(UInt16.self))
+            let kind = try reader.take(UInt8.self)
+            let shard = try reader.take(UInt16.self)
             // The first ordinal, the end of the ordinals, and the digest.
             let numbers = try [15, 15, 20].map { digits throws(DecodeError) in
                 try reader.take(UInt64.self).zeroPadded(digits)

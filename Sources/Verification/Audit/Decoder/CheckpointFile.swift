@@ -33,7 +33,8 @@ struct CheckpointFile {
         term = bytes.little(40)
         sections = []
         for at in 0..<Int(bytes.little(56, UInt32.self)) {
-            let (offset, length): (UInt64, UInt64) = (bytes.little(64 + at * 24), bytes.little(72 + at * 24))
+            let offset: UInt64 = bytes.little(64 + at * 24)
+            let length: UInt64 = bytes.little(72 + at * 24)
             guard max(offset, length) <= 1 << 40 else { return nil }
             sections.append((Int(offset), Int(length), bytes.little(80 + at * 24)))
         }

@@ -48,7 +48,9 @@ extension ByteReader {
 
     /// Reads 19 bytes.
     mutating func participant() throws(DecodeError) -> Participant {
-        let (id, kind, status) = try (take(UInt32.self), take(UInt8.self), take(UInt8.self))
+        let id = try take(UInt32.self)
+        let kind = try take(UInt8.self)
+        let status = try take(UInt8.self)
         guard let kind = ParticipantKind(rawValue: kind), let status = ParticipantStatus(rawValue: status) else {
             throw DecodeError("participant \(id) has kind \(kind) and status \(status)")
         }
@@ -64,7 +66,9 @@ extension ByteReader {
 
     /// Reads 52 bytes.
     mutating func permission() throws(DecodeError) -> Permission {
-        let (instructing, scope, status) = try (take(UInt32.self), take(UInt8.self), take(UInt8.self))
+        let instructing = try take(UInt32.self)
+        let scope = try take(UInt8.self)
+        let status = try take(UInt8.self)
         try zero(UInt16.self, "a permission's reserved field")
         let value: UInt32 = try take()
         let debtors: Permission.Debtors
@@ -84,8 +88,11 @@ extension ByteReader {
 
     /// Reads 23 bytes and two texts, or five if the status has its highest bit.
     mutating func merchant() throws(DecodeError) -> Merchant {
-        let (id, acquirer, account) = try (take(UInt64.self), take(UInt32.self), take(UInt64.self))
-        let (category, code) = try (take(UInt16.self), take(UInt8.self))
+        let id = try take(UInt64.self)
+        let acquirer = try take(UInt32.self)
+        let account = try take(UInt64.self)
+        let category = try take(UInt16.self)
+        let code = try take(UInt8.self)
         guard let status = MerchantStatus(rawValue: code & 127) else {
             throw DecodeError("merchant \(id) has the status \(code)")
         }
@@ -108,7 +115,9 @@ extension ByteReader {
 
     /// Reads 13 bytes.
     mutating func block() throws(DecodeError) -> AccountBlock {
-        let (participant, account, code) = try (take(UInt32.self), take(UInt64.self), take(UInt8.self))
+        let participant = try take(UInt32.self)
+        let account = try take(UInt64.self)
+        let code = try take(UInt8.self)
         guard let scope = AccountBlock.Scope(rawValue: code) else { throw DecodeError("a block's scope is \(code)") }
         return AccountBlock(participant: ParticipantID(participant), account: account, scope: scope)
     }
@@ -135,7 +144,9 @@ extension ByteReader {
 
     /// Reads 12 bytes.
     mutating func calendar() throws(DecodeError) -> ClearingCalendar {
-        let (zone, opens, closes) = try (take(Int32.self), take(UInt16.self), take(UInt16.self))
+        let zone = try take(Int32.self)
+        let opens = try take(UInt16.self)
+        let closes = try take(UInt16.self)
         guard (-840...840).contains(zone), opens < 1_440, closes < opens else {
             throw DecodeError("a calendar out of bounds")
         }

@@ -106,7 +106,10 @@ struct CreditRow: Equatable {
     var payments: UInt64
 
     mutating func takeAll() -> CreditRow {
-        defer { (amount, payments) = (0, 0) }
+        defer {
+            amount = 0
+            payments = 0
+        }
         return self
     }
 
@@ -114,7 +117,10 @@ struct CreditRow: Equatable {
     mutating func takeLine() -> CreditRow {
         var line = self
         let most = UInt128(UInt64.max)
-        if amount > most { (line.amount, line.payments) = (most, 1) }
+        if amount > most {
+            line.amount = most
+            line.payments = 1
+        }
         amount -= line.amount
         payments -= line.payments
         return line

@@ -52,7 +52,8 @@ struct FactBytes {
         guard let kind = Kind(rawValue: try reader.take()) else { throw DecodeError("a fact of an unknown kind") }
         self.kind = kind
         try reader.zero(UInt32.self, "a fact's reserved field")
-        (first, second) = (try reader.take(), try reader.take())
+        first = try reader.take()
+        second = try reader.take()
         let slot = Slot(fingerprint: 0, word: first)
         let isFinal = Outcome(rawValue: slot.outcome).map { $0 != .reserved } ?? false
         guard kind == .row ? second <= first : second == 0 && isFinal && slot.ordinal < horizon else {

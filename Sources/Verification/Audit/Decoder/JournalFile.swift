@@ -46,7 +46,8 @@ final class JournalFile {
         findings: Findings, where isWanted: (UnsafeRawBufferPointer) -> Bool, _ body: (JournalLine) -> Void
     ) {
         var parser = JournalParser()
-        var (offset, number) = (0, 0)
+        var offset = 0
+        var number = 0
         while offset < size {
             guard let bytes = file.bytes(offset, min(Self.chunkBytes, size - offset)) else {
                 return findings.unchecked("\(path): \(String(cString: strerror(errno))) at offset \(offset)")

@@ -153,9 +153,12 @@ struct JournalParser {
             at == text.count, sequence <= TransactionID.maximumSequence
         else { return nil }
         if date != dateDigits {
-            let (year, month, day) = (Int(date / 10_000), Int(date / 100 % 100), Int(date % 100))
+            let year = Int(date / 10_000)
+            let month = Int(date / 100 % 100)
+            let day = Int(date % 100)
             guard let found = BusinessDay(year: year, month: month, day: day) else { return nil }
-            (dateDigits, dateDay) = (date, found.rawValue)
+            dateDigits = date
+            dateDay = found.rawValue
         }
         return IDWords(parties: debtor | instructing << 32, dayAndSequence: UInt64(dateDay) | sequence << 16)
     }

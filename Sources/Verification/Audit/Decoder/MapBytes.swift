@@ -27,15 +27,18 @@ struct MapBytes {
             let nodes = try (0..<count).map { _ throws(DecodeError) in NodeID(try reader.take()) }
             return ShardPlacement(shard: ShardID(shard), nodes: nodes)
         }
-        (number, founding) = (try reader.take(), try reader.take())
+        number = try reader.take()
+        founding = try reader.take()
         _ = try reader.take(13, "the settings of the map")
-        let (cluster, calendar) = try (reader.take(16, "a cluster id").cluster(0), reader.calendar())
+        let cluster = try reader.take(16, "a cluster id").cluster(0)
+        let calendar = try reader.calendar()
         try list(of: 8, texts: 3)
         let shards = 0..<(try reader.take(UInt16.self))
         for shard in shards { _ = try placement(shard) }
         var slots: [ShardID] = []
         for _ in 0..<(try reader.take(UInt16.self)) {
-            let (length, shard) = try (Int(reader.take(UInt16.self)), ShardID(reader.take()))
+            let length = try Int(reader.take(UInt16.self))
+            let shard = try ShardID(reader.take())
             if slots.count <= SlotMap.slotCount { slots += repeatElement(shard, count: length) }
         }
         let pins = try (0..<reader.count("pins", atMost: 1 << 20)).map { _ throws(DecodeError) in
@@ -57,9 +60,11 @@ struct MapBytes {
             _ = try reader.take(8, "the number of a recovery")
             try list(of: 10)
             for _ in 0..<(try reader.take(UInt16.self)) {
-                let (shard, epoch) = try (Int(reader.take(UInt16.self)), Epoch(reader.take()))
+                let shard = try Int(reader.take(UInt16.self))
+                let epoch = try Epoch(reader.take())
                 _ = try reader.take(8, "the last kept index")
-                let (ordinal, time) = try (reader.take(UInt64.self), reader.take(UInt64.self))
+                let ordinal = try reader.take(UInt64.self)
+                let time = try reader.take(UInt64.self)
                 if ordinal < .max { losses.append((shard, epoch, time)) }
             }
         }

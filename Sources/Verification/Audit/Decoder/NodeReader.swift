@@ -183,7 +183,8 @@ final class NodeReader: NumberedFiles {
 
     private func read(isActive: Bool, next: UInt64?) {
         guard var walk else { return }
-        let (start, resumedAfter) = (walk.position, walk.lastBatch)
+        let start = walk.position
+        let resumedAfter = walk.lastBatch
         var bounds = SegmentWalk.Bounds(
             limit: walk.file.size, synced: LogPosition(UInt64.max), generations: generations)
         let footer = isActive ? nil : footer(of: walk)

@@ -110,7 +110,9 @@ struct ReplicaLog {
     /// Applies the next log record. Returns `false` if it contradicts the format.
     mutating func apply(_ record: WrittenRecord, segment: UInt64, membership: Voters?) -> Bool {
         hasRecords = true
-        let (index, term, previousTerm) = (record.index.rawValue, record.term.rawValue, record.previousTerm.rawValue)
+        let index = record.index.rawValue
+        let term = record.term.rawValue
+        let previousTerm = record.previousTerm.rawValue
         switch record.kind {
         case .hardState:
             hardState.term = record.term
@@ -155,7 +157,10 @@ struct ReplicaLog {
         refs.removeLast(Int(min(last - index + 1, UInt64(refs.count))))
         memberships.removeAll { $0.index >= index && $0.index > startIndex }
         // The removed entries may have been in segments that are deleted.
-        if index <= base { (base, baseTerm) = (index - 1, previousTerm) }
+        if index <= base {
+            base = index - 1
+            baseTerm = previousTerm
+        }
         floor = min(floor, base)
         endTerm = term(index - 1) ?? previousTerm
     }
@@ -195,8 +200,10 @@ struct ReplicaLog {
         if !isStarted, refs.isEmpty {
             // The earlier entries were in segments that are deleted.
             (base, baseTerm) = newLast > index ? (newLast, lastTerm) : (index, term)
-            (floor, endTerm) = (base, baseTerm)
-            (startIndex, startTerm) = (index, term)
+            floor = base
+            endTerm = baseTerm
+            startIndex = index
+            startTerm = term
             memberships = [(index, voters)]
             return true
         }
@@ -217,9 +224,15 @@ struct ReplicaLog {
             memberships.removeAll { $0.index > index }
             // Of the entries that the snapshot covers, only those that are known to be committed stay readable.
             distrust(through: last)
-            if index > last, !fill(through: index) { (base, baseTerm, floor, refs) = (index, term, index, []) }
+            if index > last, !fill(through: index) {
+                base = index
+                baseTerm = term
+                floor = index
+                refs = []
+            }
         }
-        (startIndex, startTerm) = (index, term)
+        startIndex = index
+        startTerm = term
         if memberships.last?.index ?? 0 <= index, memberships.last?.voters != voters {
             memberships.removeAll { $0.index == index }
             memberships.append((index, voters))

@@ -19,8 +19,11 @@ struct RunName {
         guard text.hasSuffix(".run"), parts.count == 5, numbers.count == 4, ["ids", "refunds"].contains(parts[0]),
             numbers[1] < numbers[2], numbers[2] <= 1 << 48
         else { return nil }
-        (self.text, hasSlots, shard) = (text, parts[0] == "ids", Int(clamping: numbers[0]))
-        (ordinals, digest) = (numbers[1]..<numbers[2], numbers[3])
+        self.text = text
+        hasSlots = parts[0] == "ids"
+        shard = Int(clamping: numbers[0])
+        ordinals = numbers[1]..<numbers[2]
+        digest = numbers[3]
     }
 
     /// What a reading of a file has found.
@@ -63,7 +66,9 @@ struct RunName {
             return blocks
         }
         blocks.startDigest = head.little(24)
-        let (capacity, filters, all): (UInt64, UInt64, UInt64) = (head.little(40), head.little(48), head.little(56))
+        let capacity: UInt64 = head.little(40)
+        let filters: UInt64 = head.little(48)
+        let all: UInt64 = head.little(56)
         for first in stride(from: ordinals.lowerBound, to: ordinals.upperBound, by: Self.contentBytes) where hasSlots {
             guard let block = next() else { continue }
             for ordinal in first..<min(first + UInt64(Self.contentBytes), ordinals.upperBound) {
@@ -76,7 +81,8 @@ struct RunName {
         let homes = UInt64((UInt128(capacity) * 8 + UInt128(7 * room - 1)) / UInt128(7 * room))
         let firstPage = blocks.checksums.count
         // A search begins at the home page of a fingerprint, and continues only through full pages.
-        var (firstHome, last): (UInt64, UInt64) = (0, 0)
+        var firstHome: UInt64 = 0
+        var last: UInt64 = 0
         while blocks.checksums.count < min(all, UInt64(count) + 1) {
             let page = UInt64(blocks.checksums.count - firstPage)
             guard let block = next() else { continue }

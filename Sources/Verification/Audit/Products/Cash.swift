@@ -18,7 +18,8 @@ extension ShardModel {
     func decideCash(_ record: RecordBytes) -> Outcome {
         if record.amount == 0 { return .amountZero }
         if record.amount > 1_000_000_000_000 { return .amountOverLimit }
-        let (row, agent) = (accountRows.find(record.debtor), accountRows.find(record.instructing))
+        let row = accountRows.find(record.debtor)
+        let agent = accountRows.find(record.instructing)
         if row < 0 { return .debtorUnknown }
         if agent < 0 { return .instructingUnknown }
         if !accounts[agent].maySend { return .instructingSuspended }

@@ -30,7 +30,8 @@ struct ExchangeCheck {
 
     /// How much of a payment the creditor has: 0 if it was not accepted.
     private func rest(of payment: Instruction) -> UInt64 {
-        let (id, slots) = (IDWords(payment.id), replay.topology.slots)
+        let id = IDWords(payment.id)
+        let slots = replay.topology.slots
         func model(_ shard: ShardID) -> ShardModel? { replay.shard(UInt64(shard.rawValue))?.model }
         guard model(slots.route(payment.id))?.outcome(of: id) == Outcome.accepted.rawValue else { return 0 }
         let key = RefundBook.Key(payment: id, participant: payment.creditor)

@@ -5,7 +5,10 @@ package struct AuditScope: Sendable {
     package var day: BusinessDay?
     package var shard: ShardID?
 
-    package init(day: BusinessDay? = nil, shard: ShardID? = nil) { (self.day, self.shard) = (day, shard) }
+    package init(day: BusinessDay? = nil, shard: ShardID? = nil) {
+        self.day = day
+        self.shard = shard
+    }
 
     /// The directory belongs to every scope.
     func includes(_ number: Int) -> Bool { number == 0 || shard.map { Int($0.rawValue) == number } ?? true }
@@ -21,8 +24,12 @@ package struct ReportedState: Sendable {
     let runningHash: UInt64
 
     package init(cluster: String, node: NodeID, shard: ShardID, term: Term, applied: LogIndex, runningHash: UInt64) {
-        (self.cluster, self.node, self.shard, epoch) = (cluster, node, Int(shard.rawValue), term.epoch)
-        (self.applied, self.runningHash) = (applied, runningHash)
+        self.cluster = cluster
+        self.node = node
+        self.shard = Int(shard.rawValue)
+        epoch = term.epoch
+        self.applied = applied
+        self.runningHash = runningHash
     }
 }
 
@@ -105,7 +112,8 @@ package enum Auditor {
         let journal = JournalFile(journal, findings: findings)
         let notifications = JournalFile(notifications, findings: findings)
         guard let folder = BackupFolder(path, findings: findings) else { return findings.report }
-        let (topology, files) = (folder.topology, FileCache())
+        let topology = folder.topology
+        let files = FileCache()
         if let shard = scope.shard, !(1...topology.shardCount).contains(Int(shard.rawValue)) {
             findings.unchecked("the backup has no shard \(shard)")
         }

@@ -19,18 +19,23 @@ final class BackupLog: CommittedLog {
     private var loaded: (position: Int, bytes: UnsafeRawBufferPointer)?
 
     init(shard: Int, in folder: BackupFolder, files: FileCache, findings: Findings) {
-        (self.shard, self.folder, self.files, self.findings) = (shard, folder, files, findings)
+        self.shard = shard
+        self.folder = folder
+        self.files = files
+        self.findings = findings
         guard var start = folder.ends[UInt16(shard)] else {
             findings.unchecked("\(name) is not backed up yet: let 'suanpan backup' catch up")
             return
         }
-        (through, epoch) = (start.index, Term(start.term).epoch)
+        through = start.index
+        epoch = Term(start.term).epoch
         while let piece = folder.pieces[start] {
             pieces.append(piece)
             start = piece.before
         }
         pieces.reverse()
-        (base, offsets) = (start.index, Array(repeating: [], count: pieces.count))
+        base = start.index
+        offsets = Array(repeating: [], count: pieces.count)
         let own = folder.bases.filter { Int($0.through.shard) == shard && base < $0.first }
         let counting = own.filter {
             let index = $0.through.index
@@ -72,7 +77,8 @@ final class BackupLog: CommittedLog {
 
     private func position(of index: UInt64) -> Int? {
         guard index > base, index <= through else { return nil }
-        var (low, high) = (0, pieces.count - 1)
+        var low = 0
+        var high = pieces.count - 1
         while low < high {
             let middle = (low + high) / 2
             if pieces[middle].end.index < index { low = middle + 1 } else { high = middle }
@@ -97,7 +103,8 @@ final class BackupLog: CommittedLog {
     }
 
     private func load(_ at: Int, into buffer: ScratchBuffer) throws(DecodeError) {
-        let (piece, target) = (pieces[at], buffer.prefix(pieces[at].length))
+        let piece = pieces[at]
+        let target = buffer.prefix(pieces[at].length)
         var reader = ByteReader(UnsafeRawBufferPointer(target))
         guard files.file(folder, piece.file)?.read(piece.offset, into: target) == piece.length,
             reader.bytes.crc() == piece.checksum
@@ -111,7 +118,8 @@ final class BackupLog: CommittedLog {
         guard UInt64(starts.count) == piece.end.index - piece.before.index else {
             throw DecodeError("a piece of \(name) has \(starts.count) entries, unlike its marks")
         }
-        (offsets[at], loaded) = (starts, (at, reader.bytes))
+        offsets[at] = starts
+        loaded = (at, reader.bytes)
     }
 
     func read(_ index: UInt64, _ offset: Int, into target: UnsafeMutableRawBufferPointer) -> Bool {

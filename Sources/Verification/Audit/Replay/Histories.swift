@@ -38,7 +38,8 @@ struct Histories {
             if terms[0] == terms[1] { return index }
             return index <= committed(terms[0] < terms[1] ? a : b) ? index : nil
         }
-        var (sides, neutral): ([[NodeReader]], [NodeReader]) = ([], [])
+        var sides: [[NodeReader]] = []
+        var neutral: [NodeReader] = []
         for holder in holders {
             guard holders.contains(where: { $0 !== holder && parting($0, holder) != nil }) else {
                 neutral.append(holder)
@@ -51,7 +52,9 @@ struct Histories {
             }
         }
         guard sides.count > 1 else {
-            (authoritative, outsiders, contradiction) = (holders, [], nil)
+            authoritative = holders
+            outsiders = []
+            contradiction = nil
             living = replaced.count < holders.count ? holders.filter { !isReplaced($0) } : holders
             return
         }

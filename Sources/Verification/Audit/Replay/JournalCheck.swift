@@ -12,7 +12,9 @@ final class JournalCheck {
     private var afterEnd = 0
 
     init(journal: JournalFile, replay: Replay, findings: Findings) {
-        (self.journal, self.replay, self.findings) = (journal, replay, findings)
+        self.journal = journal
+        self.replay = replay
+        self.findings = findings
     }
 
     func run() {
@@ -51,7 +53,8 @@ final class JournalCheck {
         guard let shard = replay.shard(line.shard), let model = shard.model, line.slot < UInt64(Limits.maximumRecords)
         else { return lose(line, "there is no shard \(line.shard)", in: nil) }
         guard line.index > shard.start else { return beforeStart += 1 }
-        let (outcomes, slot) = (model.outcomes, Int(line.slot))
+        let outcomes = model.outcomes
+        let slot = Int(line.slot)
         guard let ordinal = outcomes.ordinal(index: line.index, slot: slot) else {
             return lose(line, "the log has no such record", in: shard)
         }

@@ -58,7 +58,8 @@ struct NotificationCheck {
         guard hearers != 0, hearers & ~audience == 0 else {
             return wrong(line, "sent to a participant that it does not concern")
         }
-        let (place, at) = (Int(line.shard) - 1, Int(ordinal - outcomes.ordinals.lowerBound))
+        let place = Int(line.shard) - 1
+        let at = Int(ordinal - outcomes.ordinals.lowerBound)
         let again = roles[place][at] & hearers
         if again != 0 { wrong(line, "notified twice to its \(Self.names(again))") }
         roles[place][at] |= hearers
@@ -81,7 +82,8 @@ struct NotificationCheck {
             if record?.kind?.isCash == true { missing &= ~Self.payee }
             guard missing != 0 else { continue }
             findings.report.missingNotifications += 1
-            let (id, outcome) = (record?.id.description ?? "a payment", Outcome(rawValue: outcomes[ordinal])!.name)
+            let id = record?.id.description ?? "a payment"
+            let outcome = Outcome(rawValue: outcomes[ordinal])!.name
             findings.problem(
                 "\(shard.log.name), entry \(place.index), slot \(place.slot): \(id) is \(outcome), and nobody notified "
                     + "its \(Self.names(missing))")

@@ -18,7 +18,8 @@ final class RunCheck {
     private var replaced: Set<UInt64> = []
 
     init(_ model: ShardModel, isBackup: Bool, findings: Findings) {
-        (self.model, self.isBackup) = (model, isBackup)
+        self.model = model
+        self.isBackup = isBackup
         self.findings = findings
         unconfirmed = model.restored.fromFacts
     }
@@ -89,7 +90,8 @@ final class RunCheck {
     // MARK: - Below the border
 
     private func takeSlot(_ bytes: UnsafeRawBufferPointer) {
-        let (slot, outcomes) = (Slot(fingerprint: bytes.little(0), word: bytes.little(8)), model.outcomes)
+        let slot = Slot(fingerprint: bytes.little(0), word: bytes.little(8))
+        let outcomes = model.outcomes
         if !unconfirmed.isEmpty { unconfirmed.remove(slot) }
         let again = outcomes.find(slot.fingerprint) { ordinal in
             guard let id = outcomes.id(at: ordinal), let first = model.restored.earlyDays[id.day] else { return false }
@@ -121,7 +123,9 @@ final class RunCheck {
     }
 
     private func judgeBeliefs() {
-        let (name, border, refunds) = ("shard \(model.shard)", model.restored.border, model.products.refunds)
+        let name = "shard \(model.shard)"
+        let border = model.restored.border
+        let refunds = model.products.refunds
         var given = 0
         for slot in unconfirmed.sorted(by: { $0.word < $1.word }) {
             if whole.contains(where: { $0.hasSlots && $0.ordinals.contains(slot.ordinal) }) {

@@ -95,7 +95,8 @@ final class ShardLog: CommittedLog {
         givenUp = Histories.givenUp(of: replicas, shard: shard, committed: committed)
         let counted = replicas.filter { replica in !givenUp.contains { $0 === replica } }
         let histories = Histories(of: counted, shard: shard, committed: committed)
-        (holders, contradiction) = (histories.authoritative, histories.contradiction)
+        holders = histories.authoritative
+        contradiction = histories.contradiction
         outsiders = histories.outsiders + givenUp
         branches = histories.branches
         base = lastMissing()

@@ -77,7 +77,9 @@ final class ShardReplay {
                 if model == nil || model?.index == 0 { continue }
                 break
             }
-            (index, start, term) = (checkpoint.index, checkpoint.index, checkpoint.term)
+            index = checkpoint.index
+            start = checkpoint.index
+            term = checkpoint.term
             checkpoints.removeAll { $0.index < checkpoint.index }
             let why = first == log.base ? "entries up to \(first) are past their retention on every node; " : ""
             findings.note(

@@ -70,7 +70,8 @@ final class DirectoryModel {
         ledgerTime = head.ledgerTime
         if term.epoch > epoch {
             ends[epoch] = version
-            (version, isRecalling) = (DirectoryVersion.start(of: term.epoch).rawValue, true)
+            version = DirectoryVersion.start(of: term.epoch).rawValue
+            isRecalling = true
             windows.announce(epoch)
         }
         for (type, body) in head.sections {
@@ -93,14 +94,18 @@ final class DirectoryModel {
     /// Applies `epochBegins`: every record gets a new version, in the order of the old ones.
     private func beginEpoch(_ reader: inout ByteReader) throws(DecodeError) {
         let known = WindowState(open: try reader.window(), settled: try reader.window())
-        let (shared, rows) = try (reader.secret(), reader.count("rows of blocks", atMost: Limits.maximumBlocks))
+        let shared = try reader.secret()
+        let rows = try reader.count("rows of blocks", atMost: Limits.maximumBlocks)
         try reader.end("the beginning of an epoch")
         guard known.isPossible else { throw DecodeError("an epoch with windows \(known.open) and \(known.settled)") }
         guard isRecalling else { return }
         isRecalling = false
         windows.begin(epoch, known)
         version += 1
-        if secret == .none, shared != .none { (secret, secretSince) = (shared, version) }
+        if secret == .none, shared != .none {
+            secret = shared
+            secretSince = version
+        }
         let added = Array(stride(from: blocks.rows.count + emptyRows.count, to: rows, by: 1))
         emptyRows += added
         for item in current.values.sorted().compactMap({ changes[$0] }) + added.map({ .blockRow($0, nil) }) {
@@ -147,10 +152,12 @@ final class DirectoryModel {
     /// Applies one command, either completely or not at all.
     private func apply(_ items: [DirectoryItem], at time: WallTime) {
         var pending: [DirectoryItem.Key: DirectoryItem] = [:]
-        var (participants, permissions) = (participantCount, permissionCount)
+        var participants = participantCount
+        var permissions = permissionCount
         var known = merchants
         var blocked = Set(blocks.numbers.keys)
-        var (owners, counts) = (owners, identifierCounts)
+        var owners = owners
+        var counts = identifierCounts
         for item in items {
             guard isAllowed(item, pending, at: time) else { return }
             if case .calendar = item { continue }
@@ -180,8 +187,11 @@ final class DirectoryModel {
             }
             guard participants <= maximumParticipants, permissions <= Limits.maximumPermissions else { return }
         }
-        (participantCount, permissionCount, merchants) = (participants, permissions, known)
-        (self.owners, identifierCounts) = (owners, counts)
+        participantCount = participants
+        permissionCount = permissions
+        merchants = known
+        self.owners = owners
+        identifierCounts = counts
         for item in items {
             if case .merchant = item { continue }
             if case .profile = item { continue }
@@ -270,7 +280,9 @@ final class DirectoryModel {
         func shape(_ code: String) -> [Character] {
             code.utf8.map { (65...90).contains($0) ? "A" : (48...57).contains($0) ? "9" : "?" }
         }
-        let (bic, system, member) = (shape(profile.bic), shape(profile.clearingSystem), shape(profile.memberID))
+        let bic = shape(profile.bic)
+        let system = shape(profile.clearingSystem)
+        let member = shape(profile.memberID)
         let name = profile.name.unicodeScalars.map(\.value)
         return isLine(profile.name, atMost: 560) && name.count <= 140
             && !name.contains { (0x2028...0x202E).contains($0) || (0x2066...0x2069).contains($0) }
@@ -370,7 +382,8 @@ final class DirectoryModel {
         try reader.end("a directory's state")
         map = body.isEmpty ? nil : try MapBytes(body)
         changes = restored
-        (version, restoredVersion) = (newest, newest)
+        version = newest
+        restoredVersion = newest
         windows.announce(epoch)
         if secret != .none { secretSince = newest }
         calendars = [(newest, calendar)]
@@ -383,7 +396,8 @@ final class DirectoryModel {
             default: permissionCount += 1
             }
         }
-        (owners, identifierCounts) = ([:], [:])
+        owners = [:]
+        identifierCounts = [:]
         for (id, identifier) in identifiers {
             guard let owner = participant(id, [:]) else { throw DecodeError("a profile of unknown participant \(id)") }
             owners["\(identifier) \(owner.currency)"] = id

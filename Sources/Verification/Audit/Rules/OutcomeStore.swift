@@ -58,7 +58,9 @@ final class OutcomeStore {
     /// record. This is its ordinal if the ordinals in the log have no gap.
     func beginEntry(_ index: UInt64, firstOrdinal: UInt64, records: Int) -> UInt64 {
         if firstOrdinals.count == 0 {
-            (firstIndex, baseOrdinal, ids) = (index, firstOrdinal, IDTable(from: firstOrdinal))
+            firstIndex = index
+            baseOrdinal = firstOrdinal
+            ids = IDTable(from: firstOrdinal)
         }
         // There may be entries without records before this one. They get the ordinal of the next record.
         while firstIndex + UInt64(firstOrdinals.count) <= index {

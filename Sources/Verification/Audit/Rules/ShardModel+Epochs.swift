@@ -74,7 +74,8 @@ extension ShardModel {
         let notifiedThrough = incoming[source].notifiedThrough
         let rows = credited.rows(after: notifiedThrough) + reported.rows(after: notifiedThrough)
         for participant in Set(rows.map(\.participant)).sorted() where participant <= batch.notifiedThrough {
-            let (old, new) = (credited[participant], reported[participant])
+            let old = credited[participant]
+            let new = reported[participant]
             guard new != old else { continue }
             change(participant, in: window) { $0.correct(from: old, to: new) }
             incoming[source].totals[participant] = new

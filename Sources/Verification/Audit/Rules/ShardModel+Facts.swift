@@ -62,7 +62,8 @@ extension ShardModel {
 
     /// Whether this may be the word of an id's slot. If only the fact can tell, the replay believes it from now on.
     private func confirm(_ word: UInt64, of id: IDWords) -> Bool {
-        let (fingerprint, known) = (outcomes.fingerprint(of: id), decision(of: id))
+        let fingerprint = outcomes.fingerprint(of: id)
+        let known = decision(of: id)
         let claimed = Slot(fingerprint: fingerprint, word: word)
         let (ordinal, outcome) = known ?? (claimed.ordinal, claimed.outcome)
         guard outcomes.slot(id, fingerprint, ordinal: ordinal, outcome: outcome).word == word else { return false }

@@ -203,7 +203,8 @@ struct RecordRule {
     @inline(__always)
     private func decideParties(_ record: RecordBytes, _ debtor: Int, _ ordinal: UInt64, _ day: Int) -> Outcome {
         let accounts = model.accounts.base
-        let (creditor, instructing) = (account(record.creditor), account(record.instructing))
+        let creditor = account(record.creditor)
+        let instructing = account(record.instructing)
         if debtor < 0 { return .debtorUnknown }
         if creditor < 0 { return .creditorUnknown }
         if instructing < 0 { return .instructingUnknown }
@@ -215,7 +216,8 @@ struct RecordRule {
         if let refusal = model.blocks.refusal(of: record) { return refusal }
         var cap: Cap?
         if instructing != debtor, let (row, scope) = model.permission(of: instructing, over: debtor) {
-            let (permission, amount) = (model.permissions.base[row], record.amount)
+            let permission = model.permissions.base[row]
+            let amount = record.amount
             if amount > permission.maximumAmount { return .permissionLimitExceeded }
             let hasFloorLimit = !accounts[debtor].hasStandIn || scope == 1 && permission.dailyCap > 0
             if amount > (hasFloorLimit ? permission.floorLimit : 0), record.authorisedBy != .debtor {

@@ -59,7 +59,8 @@ extension ShardModel {
         let authorisations = accounts[authoriser].authorisations
         let latest = record.acceptBy == 0 ? UInt64.max : acceptBy(record, day: day)
         if latest < ledgerTime &+ UInt64(authorisations.responseTimeout) * 100_000 { return .acceptByPassed }
-        let (debtor, instructing) = (accountRows.find(record.debtor), accountRows.find(record.instructing))
+        let debtor = accountRows.find(record.debtor)
+        let instructing = accountRows.find(record.instructing)
         if instructing != debtor, let row = permission(of: instructing, over: debtor)?.row,
             reservedSums[record.id.parties, default: 0] + Int128(record.amount) > Int128(permissions[row].reservedCap)
         {
@@ -159,7 +160,8 @@ extension ShardModel {
     /// The daily sum that has counted a reservation; `nil` if there is none.
     func capKey(of reservation: Reservation) -> CapKey? {
         let id = reservation.payment.id
-        let (instructing, debtor) = (UInt64(id.instructing.rawValue), row(id.debtor))
+        let instructing = UInt64(id.instructing.rawValue)
+        let debtor = row(id.debtor)
         let permission: Int
         switch reservation.cap {
         case 1: permission = onePermissions.find(instructing | UInt64(id.debtor.rawValue) << 32)

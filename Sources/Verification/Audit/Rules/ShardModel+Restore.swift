@@ -151,7 +151,8 @@ extension ShardModel {
             guard window > closed, window <= windows.open else { throw DecodeError("positions in window \(window)") }
             for _ in 0..<(try reader.count("positions", atMost: Limits.maximumParticipants)) {
                 let id: UInt32 = try reader.take()
-                let (row, totals) = (try known(id), try reader.windowTotals())
+                let row = try known(id)
+                let totals = try reader.windowTotals()
                 accounts[row].net += totals.net
                 if window == windows.open {
                     accounts[row].totals = totals
@@ -254,7 +255,8 @@ extension ShardModel {
                 batches.append(
                     StreamBook.Closed(cursor: batch.cursor, lines: batch.rows.count, amounts: amounts(batch.rows)))
             }
-            let (last, confirmed) = (outgoing[other].last, outgoing[other].confirmed)
+            let last = outgoing[other].last
+            let confirmed = outgoing[other].confirmed
             guard last.number >= confirmed.number, last.number - confirmed.number == UInt64(batches.count) else {
                 throw DecodeError("unconfirmed batches are missing")
             }

@@ -11,9 +11,11 @@ extension ShardModel {
         other: (UnsafeRawBufferPointer) -> Void = { _ in }
     ) -> RunName.Blocks {
         let known = run.ordinals.clamped(to: run.hasSlots ? outcomes.ordinals : restored.border..<UInt64.max)
-        let (rows, end) = (products.refunds.rows, run.ordinals.upperBound)
+        let rows = products.refunds.rows
+        let end = run.ordinals.upperBound
         var fault: String?
-        var (digest, rowCount): (UInt64, Int) = (0, 0)
+        var digest: UInt64 = 0
+        var rowCount: Int = 0
         var blocks = run.scan(bytes: bytes, cluster: topology.cluster, read: read) { ordinal, code in
             guard known.contains(ordinal), code != outcomes.finalCode(at: ordinal), fault == nil else { return }
             fault = "ordinal \(ordinal) has the outcome byte \(code), the replay \(outcomes.finalCode(at: ordinal))"

@@ -217,7 +217,8 @@ final class ShardModel {
             problem("its first ordinal is \(head.firstOrdinal), the records before it end at \(nextOrdinal)")
         }
         if head.horizon < horizon { problem("its horizon \(head.horizon) is below the one before, \(horizon)") }
-        (ledgerTime, horizon) = (head.ledgerTime, head.horizon)
+        ledgerTime = head.ledgerTime
+        horizon = head.horizon
         if head.timeShift != 0 { shiftTimeouts(by: head.timeShift) }
         if head.windows != windows { enter(head.windows) }
         for (type, body) in head.sections { try applySection(type, body) }

@@ -17,7 +17,8 @@ extension StreamBook {
             let windows = joined.first {
                 key.window < first ? $0.lowerBound < first && $0.contains(first) : $0.contains(key.window)
             }
-            let (from, through) = (windows?.lowerBound ?? key.window, windows?.upperBound ?? key.window)
+            let from = windows?.lowerBound ?? key.window
+            let through = windows?.upperBound ?? key.window
             guard through >= first, through <= last else { return }
             let empty = AuditReport.Balance(
                 first: from < first ? WindowID(1) : from, window: through, currency: key.currency)

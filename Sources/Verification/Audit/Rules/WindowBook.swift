@@ -72,7 +72,8 @@ final class WindowBook {
     /// Applies the body of a `windowOperation` section.
     func apply(_ body: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(body)
-        let (tag, named) = try (reader.take(UInt16.self), Epoch(reader.take()))
+        let tag = try reader.take(UInt16.self)
+        let named = try Epoch(reader.take())
         let window = try reader.window()
         let value: UInt64 = try reader.take()
         try reader.end("a window order")
@@ -85,7 +86,8 @@ final class WindowBook {
             guard named == epoch, window > state.settled, window < state.open,
                 isDifference || window == state.settled.next
             else { return }
-            (state.settled, settledEpoch) = (window, epoch)
+            state.settled = window
+            settledEpoch = epoch
             digests[window] = (value, epoch, isDifference)
             compare(window)
         // Only the leader needs the schedule.
@@ -97,7 +99,8 @@ final class WindowBook {
     /// The directory begins an epoch, with the newest windows that any shard has.
     func begin(_ epoch: Epoch, _ known: WindowState) {
         state.raise(to: known)
-        (self.epoch, settledBefore) = (epoch, state.settled)
+        self.epoch = epoch
+        settledBefore = state.settled
     }
 
     func announce(_ epoch: Epoch) { announced = max(announced, epoch) }

@@ -44,7 +44,8 @@ struct HostileParticipant {
             return failed.first { $0.creditor == Self.id && $0.id.instructing != Self.id }.map { .fetch($0.id) }
         case 4 where workload.parameters.hasBills:
             guard let foreign = workload.recall(), !foreign.id.isNote else { return nil }
-            let (merchant, guess) = (MerchantID(foreign.merchant), foreign.paysBill ? 0 : foreign.acceptBy)
+            let merchant = MerchantID(foreign.merchant)
+            let guess = foreign.paysBill ? 0 : foreign.acceptBy
             return .submit(.inquiry(about: foreign.id, to: merchant, acceptBy: guess, from: Self.id))
         default: return nil
         }

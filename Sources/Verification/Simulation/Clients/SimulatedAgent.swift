@@ -63,7 +63,9 @@ struct SimulatedAgent {
     }
 
     mutating func beginLiveness() {
-        (isPrompt, stepsAt, sendsAt) = (true, 0, 0)
+        isPrompt = true
+        stepsAt = 0
+        sendsAt = 0
         depositors.beginLiveness(&bank)
     }
 
@@ -136,7 +138,9 @@ struct SimulatedAgent {
 
     /// - Parameter progress: `nil` = no reply has come.
     fileprivate mutating func stepEnded(_ progress: SettlementAgent.Progress?, at now: UInt64) {
-        (memory.step, hasDoneStep, obstacle) = (nil, true, "")
+        memory.step = nil
+        hasDoneStep = true
+        obstacle = ""
         if case .waiting(_, let cause) = progress { obstacle = ": \(cause)" }
         switch progress {
         case nil:
@@ -274,7 +278,8 @@ extension SimulatedClient {
     /// Once a window is settled, the operator ends the defaults that it has caused.
     private func observed(_ reply: WindowReply, in world: World) {
         world.checker.observed(reply)
-        let (old, new) = (agent!.settled, reply.windows.settled)
+        let old = agent!.settled
+        let new = reply.windows.settled
         guard new > old else { return }
         agent!.settled = reply.windows.settled
         for participant in agent!.bank.bookings.filter({ (old.next...new).contains($0.window) }).flatMap(\.inDefault) {

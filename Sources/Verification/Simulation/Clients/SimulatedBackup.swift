@@ -40,7 +40,9 @@ final class SimulatedBackup {
 
     func stop(in world: World) {
         for call in calls { call.cancel(in: world) }
-        (follower, calls, files.isFull) = (nil, [], false)
+        follower = nil
+        calls = []
+        files.isFull = false
     }
 
     private func send(in world: World) {

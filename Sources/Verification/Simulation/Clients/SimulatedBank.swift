@@ -41,7 +41,10 @@ struct SimulatedBank {
     }
 
     /// Restarts the bank's program, which forgets its planned and pending responses.
-    mutating func restart() { (planned, pending) = ([], [:]) }
+    mutating func restart() {
+        planned = []
+        pending = [:]
+    }
 
     /// Whether it has responded to every request.
     var isIdle: Bool { planned.isEmpty && pending.isEmpty }

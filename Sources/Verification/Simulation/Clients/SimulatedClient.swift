@@ -88,7 +88,8 @@ final class SimulatedClient {
 
     func iteration(in world: World) {
         isIterationScheduled = false
-        (world.checker.replyEpoch, replyEpoch) = (replyEpoch, .last)
+        world.checker.replyEpoch = replyEpoch
+        replyEpoch = .last
         while !out.isEmpty {
             var taken = ClientOutput()
             swap(&taken, &out)

@@ -23,7 +23,8 @@ struct SimulatedCutOffs {
 
     /// New windows are opened again and again, as at the start.
     mutating func begin() {
-        (isEnding, lastWindow) = (false, nil)
+        isEnding = false
+        lastWindow = nil
         forget()
     }
 
@@ -33,7 +34,11 @@ struct SimulatedCutOffs {
         forget()
     }
 
-    private mutating func forget() { (known, token, last) = (nil, nil, nil) }
+    private mutating func forget() {
+        known = nil
+        token = nil
+        last = nil
+    }
 
     /// The next request, five times in a simulated second; `nil` if there is nothing to do now.
     mutating func next(token new: UInt64) -> WindowRequest? {
@@ -45,7 +50,8 @@ struct SimulatedCutOffs {
         guard let next = nextOrder(known) else { return nil }
         // Each operation is idempotent.
         let order = random.oneIn(10) ? last ?? next : next
-        (token, last) = (new, order)
+        token = new
+        last = order
         return WindowRequest(order)
     }
 
@@ -68,7 +74,8 @@ struct SimulatedCutOffs {
 
     /// - Parameter reply: `nil` = nobody knows what became of the request.
     mutating func observed(_ reply: WindowReply?) {
-        (known, token) = (reply, nil)
+        known = reply
+        token = nil
         if reply?.result == .backlog { RareEvent.settlementBacklog.happened() }
     }
 }
@@ -103,7 +110,8 @@ extension World {
     func checkMoney() {
         // After a loss, the books agree again when the difference is booked.
         guard let agent, !agent.bank.awaitsDifference else { return }
-        let (bank, open) = (agent.bank, agent.bank.openTransfers)
+        let bank = agent.bank
+        let open = agent.bank.openTransfers
         for owner in agent.depositors.owners {
             // The central bank has a deposit before the ledger, and pays a withdrawal after it.
             let underWay = -Int128(open.first { $0.participant == owner }?.amount ?? 0)

@@ -43,7 +43,9 @@ struct SimulatedDepositors {
     mutating func visit(_ bank: inout CentralBank, on day: BusinessDay, at time: WallTime) {
         guard !savings.isEmpty || hasVisitors && random.oneIn(parameters.cashPace) else { return }
         let busy = bank.openTransfers.map(\.participant)
-        var (owner, amount, isWithdrawal) = (random.pick(owners), random.within(1...200_000), random.oneIn(2))
+        var owner = random.pick(owners)
+        var amount = random.within(1...200_000)
+        var isWithdrawal = random.oneIn(2)
         if !savings.isEmpty {
             guard let next = savings.firstIndex(where: { !busy.contains($0.owner) }) else { return }
             (owner, amount) = savings.remove(at: next)

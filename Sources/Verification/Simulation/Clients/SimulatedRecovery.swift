@@ -19,7 +19,9 @@ final class SimulatedRecovery {
     private(set) var isOver = false
 
     init(_ recovery: DisasterRecovery, backup: VerifiedBackup?, diesAfter steps: Int?) {
-        (self.recovery, self.backup, stepsLeft) = (recovery, backup, steps ?? .max)
+        self.recovery = recovery
+        self.backup = backup
+        stepsLeft = steps ?? .max
     }
 
     /// Runs five times in a simulated second.
@@ -47,7 +49,8 @@ final class SimulatedRecovery {
             case .confirm(let plan):
                 guard world.confirms(plan, backup: backup) else { return end("is not confirmed", in: world) }
                 recovery.confirm()
-                (epoch, deadline) = (plan.map.epoch, world.now + Self.timeout)
+                epoch = plan.map.epoch
+                deadline = world.now + Self.timeout
             case .restore(let source, _):
                 restore = restore ?? backup.map { BackupRestore(source, epoch: epoch, from: $0) }
                 continueRestore(on: world.machine(source.node), in: world)
@@ -75,7 +78,8 @@ final class SimulatedRecovery {
             }
         case .done:
             world.strikes(.restore)
-            (restore, deadline) = (nil, world.now + Self.timeout)
+            restore = nil
+            deadline = world.now + Self.timeout
             recovery.restored()
         case .failed(let error):
             end("fails: \(error)", in: world)
@@ -86,7 +90,8 @@ final class SimulatedRecovery {
 
     func end(_ how: String, in world: World) {
         call?.cancel(in: world)
-        (isOver, world.disaster.lastEnd) = (true, how)
+        isOver = true
+        world.disaster.lastEnd = how
         world.trace.add(.notice, at: world.now, node: 0, 0, "the recovery \(how)")
     }
 }

@@ -125,7 +125,9 @@ extension SimulatedClient {
         case .refused(let refusal):
             world.fail("SubscriberIsWelcome", "no node refuses a correct subscriber for good", refusal.message)
         case .received(let part):
-            let (shard, before, interest) = (part.shard, listener!.books, listener!.interest)
+            let shard = part.shard
+            let before = listener!.books
+            let interest = listener!.interest
             if bank?.isIdle == true { listener!.beforePending = before }
             bank?.received(part, as: authority, at: world.now)
             listener!.book(part)
@@ -145,7 +147,8 @@ extension SimulatedClient {
         guard let listener else { return [] }
         return world.topology.placements.filter { !$0.shard.isDirectory }.compactMap { placement in
             let shard = placement.shard
-            let (received, end) = (listener.cursor[shard], world.checker.replay.nextOrdinal(of: shard))
+            let received = listener.cursor[shard]
+            let end = world.checker.replay.nextOrdinal(of: shard)
             return received < end || listener.cursor.epoch(of: shard) < world.map.epoch
                 ? "client \(number) has received \(received) of \(end) payments in shard \(shard)" : nil
         }

@@ -128,7 +128,8 @@ struct SimulatedWorkload {
     ///
     /// - Parameter clock: milliseconds since midnight of the business day.
     mutating func next(_ now: UInt64, day: BusinessDay, clock: UInt32) -> PaymentRequest? {
-        (self.day, self.clock) = (day, clock)
+        self.day = day
+        self.clock = clock
         if lastTime == 0 { lastTime = now }
         owed += (now - lastTime) * UInt64(parameters.rate) * surge / UInt64(parameters.clients)
         lastTime = now
@@ -217,7 +218,9 @@ struct SimulatedWorkload {
             instructing = ParticipantID(1)
             kind = .agreementDebit
         case 40..<44: instructing = ParticipantID(2)
-        case 44..<48: (debtor, instructing) = (parameters.indirect, parameters.indirect)
+        case 44..<48:
+            debtor = parameters.indirect
+            instructing = parameters.indirect
         case 48..<52: creditor = parameters.indirect
         case 52..<57: acceptBy = clock + UInt32(random.below(3_000))
         default: break

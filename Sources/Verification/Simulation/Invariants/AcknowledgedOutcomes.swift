@@ -59,7 +59,8 @@ struct AcknowledgedOutcomes: Invariant {
     /// Whether two records are equal without their acts, timeouts and reasons, as a payment and its authorisation
     /// responses are. Of a signing and the bank's approval, only the approval has an agreement number.
     private static func haveSameBody(_ one: Instruction, _ other: Instruction) -> Bool {
-        var (one, other) = (withoutAct(one), withoutAct(other))
+        var one = withoutAct(one)
+        let other = withoutAct(other)
         if one.kind == .sign, one.agreement == 0 || other.agreement == 0 { one.agreement = other.agreement }
         return one == other
     }

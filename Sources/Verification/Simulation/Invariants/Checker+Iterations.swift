@@ -41,10 +41,14 @@ extension Checker {
     }
 
     private func look(_ iteration: GroupIteration) {
-        let (track, now, before, shard) = (iteration.track, iteration.now, iteration.before, iteration.shard.position)
+        let track = iteration.track
+        let now = iteration.now
+        let before = iteration.before
+        let shard = iteration.shard.position
         report(IndexOrder.self, indexOrder.turned(iteration))
         if before == nil { report(ElectionSafety.self, electionSafety.woke(iteration)) }
-        let (isNew, votes) = (track.isNew(iteration), members[shard].isVoter(track.replica))
+        let isNew = track.isNew(iteration)
+        let votes = members[shard].isVoter(track.replica)
         report(RecoveryHasCause.self, recoveryHasCause.turned(iteration, isNew: isNew, votes: votes))
         if track.wasDamaged, !now.raft.fence.isEmpty { track.isDamaged = true }
         if let before {
@@ -93,7 +97,9 @@ extension Checker {
     }
 
     private func changeMembership(_ iteration: GroupIteration) {
-        let (raft, before, shard) = (iteration.raft, iteration.before?.raft, iteration.shard.position)
+        let raft = iteration.raft
+        let before = iteration.before?.raft
+        let shard = iteration.shard.position
         if let known = iteration.track.memberships[shard], raft.role == .leader, raft.membershipIndex > known.index,
             before?.term == raft.term, before?.role == .leader, iteration.term(at: raft.membershipIndex) == raft.term
         {
@@ -106,7 +112,8 @@ extension Checker {
     /// This replica is the first one that regards these entries as committed. They become the reference, and the model
     /// applies them.
     private func commit(through index: LogIndex, _ iteration: GroupIteration) {
-        let (shard, replica) = (iteration.shard, iteration.replica)
+        let shard = iteration.shard
+        let replica = iteration.replica
         while references[shard.position].committed < index {
             let next = references[shard.position].committed.next
             guard let term = iteration.term(at: next) else {
@@ -160,7 +167,8 @@ extension Checker {
     }
 
     private func applied(_ iteration: GroupIteration) {
-        let (now, shard) = (iteration.now, iteration.shard.position)
+        let now = iteration.now
+        let shard = iteration.shard.position
         report(StateMachineSafety.self, stateMachineSafety.applied(iteration, reference: references[shard]))
         guard violation == nil, now.applied > .zero else { return }
         if !now.shard.isDirectory {

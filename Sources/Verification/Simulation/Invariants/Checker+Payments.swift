@@ -8,7 +8,8 @@ extension Checker {
     ///   - first: the ordinal of the entry's first record.
     ///   - isAgain: whether the model is built again after a loss. The directory may lack what the shard knew then.
     func checkRecords(of shard: ShardID, from first: Ordinal, isAgain: Bool = false) {
-        let (window, end) = (replay.windows(of: shard).open, replay.nextOrdinal(of: shard))
+        let window = replay.windows(of: shard).open
+        let end = replay.nextOrdinal(of: shard)
         let blockChanges = isAgain ? nil : replay.blockChanges(knownTo: shard)
         var ordinal = first
         while ordinal < end, violation == nil {

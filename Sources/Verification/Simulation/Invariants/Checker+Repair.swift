@@ -27,7 +27,8 @@ extension Checker {
     }
 
     private func isLogIntact(_ shard: ShardID, _ track: NodeTrack) -> Bool {
-        let (found, remembered) = (track.log.vote(of: shard), track.durableVotes[shard.position])
+        let found = track.log.vote(of: shard)
+        let remembered = track.durableVotes[shard.position]
         guard found.term == remembered.term, found.vote == remembered.vote else { return false }
         var index = track.log.start(of: shard).next
         while index <= track.log.last(of: shard) {

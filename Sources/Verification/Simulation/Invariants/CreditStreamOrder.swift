@@ -47,7 +47,8 @@ struct CreditStreamOrder: Invariant {
         model: (closed: UInt64, applied: UInt64, confirmed: UInt64)
     ) -> String? {
         tally.checks += 1
-        let (closed, confirmed) = (now.closed, now.confirmed)
+        let closed = now.closed
+        let confirmed = now.confirmed
         var stream: String { "stream \(iteration.shard) to \(destination), \(iteration.replica)" }
         if closed < before.closed || confirmed < before.confirmed {
             return

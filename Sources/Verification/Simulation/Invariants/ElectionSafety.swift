@@ -36,7 +36,8 @@ struct ElectionSafety: Invariant {
     mutating func wrote(_ record: WrittenRecord, _ track: NodeTrack) -> String? {
         guard track.wasRemoved[record.shard.position], !track.wasDamaged else { return nil }
         tally.checks += 1
-        let (term, start) = (track.durableVotes[record.shard.position].term, track.log.start(of: record.shard))
+        let term = track.durableVotes[record.shard.position].term
+        let start = track.log.start(of: record.shard)
         if record.kind == .hardState ? record.term >= term : record.index >= start { return nil }
         return "shard \(record.shard): \(track.replica) was removed, and writes a \(record.kind) with term "
             + "\(record.term) and index \(record.index). Its disk has term \(term), and a log that starts at \(start)"

@@ -11,7 +11,8 @@ struct EqualStates: Invariant {
 
     /// A clearing replica ended a loop iteration after it had applied entries.
     mutating func applied(_ iteration: GroupIteration, reference: inout ReferenceLog) -> String? {
-        let (index, hash) = (iteration.now.applied, iteration.now.runningHash)
+        let index = iteration.now.applied
+        let hash = iteration.now.runningHash
         guard let known = reference[index].replicaHash else {
             reference[index].replicaHash = hash
             return nil

@@ -4,7 +4,8 @@ struct IndexOrder: Invariant {
 
     mutating func turned(_ iteration: GroupIteration) -> String? {
         tally.checks += 1
-        let (now, raft) = (iteration.now, iteration.raft)
+        let now = iteration.now
+        let raft = iteration.raft
         // A checkpoint may cover more than the log before a hole. Entries after the hole do not count as committed yet.
         let committed = raft.hole == nil ? raft.commit : max(raft.commit, now.commit)
         // A replica without a state applies nothing until it has one (`Fence.noState`).

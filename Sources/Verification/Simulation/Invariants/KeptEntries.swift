@@ -50,7 +50,8 @@ struct KeptEntries: Invariant {
 extension Checker {
     /// A leader has proposed another membership.
     func checkMove(_ iteration: GroupIteration, before: Membership) {
-        let (map, after) = (iteration.engine.map, iteration.membership)
+        let map = iteration.engine.map
+        let after = iteration.membership
         let wanted = map.wanted(iteration.shard)
         if let gone = before.voters.first(where: { !after.isVoter($0) }),
             gone.incarnation >= self.map.incarnation(of: gone.node)

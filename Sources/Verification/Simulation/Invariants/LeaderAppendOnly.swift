@@ -11,7 +11,8 @@ struct LeaderAppendOnly: Invariant {
     /// A replica has led the same term since the previous iteration.
     mutating func leads(_ iteration: GroupIteration, before: RaftInspection) -> String? {
         tally.checks += 1
-        let (raft, last) = (iteration.raft, before.lastIndex)
+        let raft = iteration.raft
+        let last = before.lastIndex
         var leader: String { "shard \(iteration.shard): \(iteration.replica) leads term \(raft.term)" }
         if raft.lastIndex < last { return "\(leader), and its log went from \(last) back to \(raft.lastIndex)" }
         let term = iteration.term(at: last)

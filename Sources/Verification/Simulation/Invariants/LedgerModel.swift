@@ -11,7 +11,8 @@ struct LedgerModel: Invariant {
     /// A clearing replica ended a loop iteration after it had applied entries.
     mutating func applied(_ iteration: GroupIteration, reference: ReferenceLog) -> String? {
         tally.checks += 1
-        let (index, hash) = (iteration.now.applied, iteration.now.runningHash)
+        let index = iteration.now.applied
+        let hash = iteration.now.runningHash
         let model = reference[index].modelHash
         if hash == model { return nil }
         return

@@ -74,14 +74,18 @@ final class NodeTrack {
 
     /// This disk is an old image of the other one.
     func inherit(from other: NodeTrack) {
-        (given, heldWhenHarmed, wasRemoved) = (other.given, other.heldWhenHarmed, other.wasRemoved)
+        given = other.given
+        heldWhenHarmed = other.heldWhenHarmed
+        wasRemoved = other.wasRemoved
     }
 
     /// A process starts with this disk.
     func begin(_ engine: any EngineView) {
         self.engine = engine
         votes = durableVotes
-        (places, stamps, heardAt) = ([], [], [:])
+        places = []
+        stamps = []
+        heardAt = [:]
         for shard in last.indices {
             asleep[shard] = nil
             forgetGroup(shard)
@@ -123,7 +127,8 @@ final class NodeTrack {
     /// Whether a replica has been recovering since it started on its empty disk. A process that ends before its disk
     /// has recorded that the replica may vote starts recovering again.
     func isNew(_ iteration: GroupIteration) -> Bool {
-        let (shard, raft) = (iteration.shard.position, iteration.raft)
+        let shard = iteration.shard.position
+        let raft = iteration.raft
         if iteration.before == nil, raft.term == .zero, raft.lastIndex == .zero { hasBegun[shard] = false }
         if !raft.fence.contains(.noVote), !durableVotes[shard].isRecovering { hasBegun[shard] = true }
         return !hasBegun[shard]

@@ -68,7 +68,8 @@ struct OneHistory: Invariant {
 extension Checker {
     /// Cuts the reference back, if this replica is the first one that has committed something since a loss.
     func followLoss(_ iteration: GroupIteration) {
-        let (shard, commit) = (iteration.shard, iteration.raft.commit)
+        let shard = iteration.shard
+        let commit = iteration.raft.commit
         guard iteration.raft.term.epoch > oneHistory.lostIn[shard.position], iteration.raft.role == .leader,
             case let epoch = iteration.engine.map.lostIn(shard), epoch > oneHistory.lostIn[shard.position],
             let term = iteration.term(at: commit), term.epoch >= epoch,
@@ -128,7 +129,8 @@ extension Checker {
 
     /// Whether a replica still lives in a history that its shard has left.
     func isAstray(_ group: GroupInspection, _ engine: any EngineView) -> Bool {
-        let (shard, lostIn) = (group.shard, oneHistory.lostIn[group.shard.position])
+        let shard = group.shard
+        let lostIn = oneHistory.lostIn[group.shard.position]
         guard lostIn > .zero else { return false }
         // A state may reach further than a damaged log.
         let index = max(group.raft.commit, group.commit)

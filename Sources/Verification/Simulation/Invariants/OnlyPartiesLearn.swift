@@ -45,7 +45,8 @@ struct OnlyPartiesLearn: Invariant {
         -> String?
     {
         tally.checks += 1
-        let (decision, what) = (reply.decision, "\(client.participants.prefix(3)) fetched \(id)")
+        let decision = reply.decision
+        let what = "\(client.participants.prefix(3)) fetched \(id)"
         guard decision.status == .decided else {
             let isBlank =
                 decision.outcome == .unsupported && decision.index == 0 && decision.slot == 0

@@ -19,7 +19,11 @@ struct ServedDuringFaults: Invariant {
     private var undecided: Set<TransactionID> = []
 
     /// A fault has begun or ended, or the conditions of the rule do not hold.
-    mutating func disturb(at now: UInt64) { (disturbedAt, open, undecided) = (now, [], []) }
+    mutating func disturb(at now: UInt64) {
+        disturbedAt = now
+        open = []
+        undecided = []
+    }
 
     mutating func sent(_ id: TransactionID, to shard: ShardID, hasPromptBank: Bool, at now: UInt64) {
         guard now >= disturbedAt + Self.settling else { return }

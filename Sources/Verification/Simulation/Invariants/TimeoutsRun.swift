@@ -47,7 +47,8 @@ struct TimeoutsRun: Invariant {
             track.origin += header.timeShift
         }
         let time = Double(ledgerTime - track.origin) / 1e6
-        let (earliest, latest) = (ids.compactMap { firstSent[$0] }.max() ?? -.infinity, seconds(now))
+        let earliest = ids.compactMap { firstSent[$0] }.max() ?? -.infinity
+        let latest = seconds(now)
         let lost = track.floor + Self.slowest * earliest - time
         let gained = time - track.ceiling - Self.fastest * latest
         track.floor = max(track.floor, time - Self.slowest * latest)

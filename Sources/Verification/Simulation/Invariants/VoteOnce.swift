@@ -7,7 +7,8 @@ struct VoteOnce: Invariant {
 
     /// - Parameter known: the last known term and vote of this replica. Updated to the present ones.
     mutating func turned(_ iteration: GroupIteration, known: inout DurableVote) -> String? {
-        let (term, vote) = (iteration.raft.term, iteration.raft.vote)
+        let term = iteration.raft.term
+        let vote = iteration.raft.vote
         defer {
             if term > known.term || (term == known.term && vote != nil) {
                 known.term = term

@@ -154,7 +154,8 @@ package struct WorldParameters: Sendable {
         var options = LedgerOptions(
             retainedClosedDays: retainedClosedDays, checkpointIntervalBytes: checkpointBytes,
             fingerprintMask: fingerprintMask, products: products)
-        (options.runRecords, options.ceilings) = (runRecords, ceilings)
+        options.runRecords = runRecords
+        options.ceilings = ceilings
         return options
     }
 

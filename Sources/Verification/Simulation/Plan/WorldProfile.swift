@@ -150,7 +150,9 @@ extension WorldParameters {
 
     private mutating func drawService(keepingSeconds: Bool) {
         if !keepingSeconds { seconds = chance("hasFaultsOfMinutes", 8) && !isLarge ? 180 : 25 }
-        (hasPromptBanks, sendsBatches, hasHostile) = (true, chance("sendsBatches", 60), false)
+        hasPromptBanks = true
+        sendsBatches = chance("sendsBatches", 60)
+        hasHostile = false
         shardQueueRecords = draws.pick("shardQueueRecords", [64, 256, Limits.shardQueueRecords])
         let kinds: [FaultKind] = [
             .diskStall, .diskStall, .slowDisk, .diskFull, .pause, .powerOff, .kill, .isolate, .pair, .oneWay, .slow,

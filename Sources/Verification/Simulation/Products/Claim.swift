@@ -21,7 +21,8 @@ extension SimulatedWorkload {
         var payment = Instruction(
             id: usual.id, kind: .qrMerchantPresented, amount: usual.amount, currency: usual.currency,
             creditor: bill.acquirer)
-        (payment.merchant, payment.reference) = (bill.merchant.rawValue, bill.number)
+        payment.merchant = bill.merchant.rawValue
+        payment.reference = bill.number
         ask(&payment)
         let claim = Claim(bill, for: payment.id, hold: random.pick([1, 5, 30, 100]))
         scans.append(SimulatedScan(claimer: BillClaimer(claim, calendar: calendar), payment: payment))

@@ -30,7 +30,10 @@ struct PaidOnce: Invariant {
     /// The accepted payment for each purchase, by its first payment.
     private var paid: [TransactionID: TransactionID] = [:]
 
-    mutating func forget() { (purchases, paid) = ([:], [:]) }
+    mutating func forget() {
+        purchases = [:]
+        paid = [:]
+    }
 
     /// The log has taken a note.
     mutating func noted(_ note: Resumption) {

@@ -68,7 +68,8 @@ extension World {
             }
             if isBroken { strikes(fault.kind) }
         case .slow:
-            let (other, delay) = (Int(random.below(UInt64(network.ends))), random.pick([20_000, 400_000, 3_000_000]))
+            let other = Int(random.below(UInt64(network.ends)))
+            let delay = random.pick([20_000, 400_000, 3_000_000])
             if other != fault.node, isUp(fault.node), isUp(other) { strikes(.slow) }
             // Both directions, so that requests and replies can both be late.
             let ways = [(fault.node, other), (other, fault.node)]

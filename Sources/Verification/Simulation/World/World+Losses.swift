@@ -120,7 +120,8 @@ extension World {
     /// All nodes get images of their disks that were made at one moment.
     func copyBack(_ fault: PlannedFault) {
         guard !disaster.isOpen, living.allSatisfy(isHealthyVoter), hasAllVoters, parameters.replicas > 1 else { return }
-        let (epoch, images) = (disaster.recorded, machines.map { (disk: $0.disk.image(), replica: $0.replica) })
+        let epoch = disaster.recorded
+        let images = machines.map { (disk: $0.disk.image(), replica: $0.replica) }
         heal(fault) { [unowned self] in
             guard !isHealing, !disaster.isOpen, disaster.recorded == epoch,
                 machines.allSatisfy({ $0.unmounted == nil && !$0.isDeadForEver })
@@ -140,7 +141,9 @@ extension World {
     /// One node gets an older image of its disk, while its peers keep running. Only they can tell it.
     func copyBack(_ victim: Machine, _ fault: PlannedFault) {
         guard let replica = victim.replica, isHealthyVoter(victim), parameters.replicas > 1 else { return }
-        let (image, life, mapNumber) = (victim.disk.image(), victim.life, victim.engine?.map.number)
+        let image = victim.disk.image()
+        let life = victim.life
+        let mapNumber = victim.engine?.map.number
         let end = victim.engine?.logEndAddress ?? .zero
         heal(fault) { [unowned self] in
             let peers = machines.filter { $0 !== victim && $0.isInstalled }
@@ -173,7 +176,8 @@ extension World {
     // MARK: Operators
 
     func callOperators(isForced: Bool) {
-        (disaster.isOpen, disaster.wantsRecovery) = (true, true)
+        disaster.isOpen = true
+        disaster.wantsRecovery = true
         disaster.isForced = disaster.isForced || isForced
         disaster.startsAt = now + disaster.random.below(1_500_000)
         // What it has seen is out of date.
@@ -228,7 +232,8 @@ extension World {
         checker.offered[plan.map.recovery] = verified?.content.ends
         disaster.recorded = max(disaster.recorded, plan.map.epoch)
         clients.last?.agent?.record(plan.map.epoch)
-        (disaster.isOpen, disaster.wantsRecovery) = (true, true)
+        disaster.isOpen = true
+        disaster.wantsRecovery = true
         // A lost directory may have given incarnations that nobody else knows. They may be given again.
         let survivors = machines.compactMap(\.replica).filter { disk in
             plan.map.survivors.contains { $0.replica == disk }
@@ -247,9 +252,10 @@ extension World {
     func recovered(by plan: DisasterRecovery.Plan?) {
         guard plan?.map.epoch ?? map.epoch >= disaster.recorded, plan != nil || !disaster.isForced else { return }
         if parameters.scenario != nil || disaster.isForced && plan?.sources.isEmpty == true { strikes(.newEpoch) }
-        (disaster.wantsRecovery, disaster.isForced, disaster.usesBackup, disaster.imageEpoch) = (
-            false, false, false, nil
-        )
+        disaster.wantsRecovery = false
+        disaster.isForced = false
+        disaster.usesBackup = false
+        disaster.imageEpoch = nil
         disaster.startsAt = now
     }
 

@@ -57,7 +57,8 @@ extension World {
 
     func established(_ index: Int, _ attempt: Int) {
         let link = links[index]
-        let (first, second) = (machines[link.first], machines[link.second])
+        let first = machines[link.first]
+        let second = machines[link.second]
         guard link.attempt == attempt, link.wire == nil, let caller = second.engine else { return }
         guard now >= first.pausedUntil, !network.isPartitioned(link.first, link.second),
             let atFirst = first.accept(Authority(roles: [.node(second.node)]), at: now)
@@ -137,7 +138,8 @@ extension World {
     /// Counts the bytes that wait for a client. If the client does not read, the node stops reading requests from it.
     /// Then the node may only answer requests that it has already read.
     private func waits(_ parts: [OutputQueue.Part], on wire: SimulatedWire) {
-        let (node, client) = (wire.sides[0].place, wire.sides[1])
+        let node = wire.sides[0].place
+        let client = wire.sides[1]
         let count = parts.reduce(0) { $0 + $1.count }
         client.bytes += count
         guard network.isDeaf(client.place), client.isOpen, let engine = machines[node].engine else { return }
@@ -206,7 +208,8 @@ extension World {
 
     func arrived(_ number: Int, to side: Int) {
         guard let wire = wires[number] else { return }
-        let (from, to) = (wire.sides[1 - side], wire.sides[side])
+        let from = wire.sides[1 - side]
+        let to = wire.sides[side]
         to.isScheduled = false
         // Blocked packets wait. `kickWires` continues when the path is free again.
         if network.isBlocked(from.place, to.place) { return }

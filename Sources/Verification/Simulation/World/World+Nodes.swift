@@ -12,7 +12,8 @@ extension World {
         machine.life += 1
         service.disturb(at: now)
         machine.drain = nil
-        (machine.isGone, machine.isBarred) = (false, false)
+        machine.isGone = false
+        machine.isBarred = false
         machine.isIterationScheduled = false
         machine.nextTick = .max
         machine.lanes = DiskLane.all
@@ -75,7 +76,8 @@ extension World {
             if power { losePower(machine) }
             return
         }
-        (machine.engine, machine.newcomer) = (nil, nil)
+        machine.engine = nil
+        machine.newcomer = nil
         machine.crash = nil
         trace.add(.stopped, at: now, node: machine.position, power ? 1 : 0, power ? "power cut" : "killed")
         checker.stopped(machine.node)
@@ -156,7 +158,8 @@ extension World {
             // that have waited for the end of the pause.
             return queue.push(.tick(node: machine.position, life: life), at: machine.pausedUntil + 1)
         }
-        let (monotonic, wall) = (monotonic(machine), wall(machine))
+        let monotonic = monotonic(machine)
+        let wall = wall(machine)
         trace.add(.tick, at: now, node: machine.position, wall.rawValue)
         trace.mix(monotonic.rawValue)
         noteSlowReaders(of: machine)
@@ -354,7 +357,8 @@ extension World {
     /// Stops the node, and starts it with another disk.
     func insert(_ disk: SimulatedDisk, of replica: ReplicaID?, into machine: Machine, downFor: UInt64) {
         crash(machine, power: false, downFor: nil)
-        (machine.disk, machine.replica) = (disk, replica)
+        machine.disk = disk
+        machine.replica = replica
         checker.changedDisk(of: machine.node, to: replica)
         queue.push(.start(node: machine.position, life: machine.life), at: now + downFor)
     }

@@ -101,7 +101,8 @@ extension World {
 
     /// Everything in which nodes and members differ from the map, and what the planner has still to do.
     var unmoved: [String] {
-        let (map, living) = (map, living)
+        let map = map
+        let living = living
         var list = mapEditor.edits.map { "the edit \($0.edit) waits" }
         for machine in living {
             guard let engine = machine.engine, engine.isRunning, !isReplaced(machine) else {
@@ -120,7 +121,8 @@ extension World {
             }
         }
         for placement in map.topology.placements {
-            let (wanted, members) = (placement.nodes.map(machine), checker.members[placement.shard.position])
+            let wanted = placement.nodes.map(machine)
+            let members = checker.members[placement.shard.position]
             // The replica that a dead node was to replace has to stay.
             let isExact =
                 members.voters.count == wanted.count && members.learners.isEmpty

@@ -193,8 +193,11 @@ extension World {
 
     private func copyBackBesideLaggard() throws(MissedEvent) {
         let leader = try waitForLeader()
-        let (victim, laggard) = (machines[(leader.position + 1) % 3], machines[(leader.position + 2) % 3])
-        let (replica, image, end) = (victim.replica!, victim.disk.image(), victim.engine!.logEndAddress)
+        let victim = machines[(leader.position + 1) % 3]
+        let laggard = machines[(leader.position + 2) % 3]
+        let replica = victim.replica!
+        let image = victim.disk.image()
+        let end = victim.engine!.logEndAddress
         try wait("a peer knows a longer log") { laggard.knowsLog(of: replica, beyond: end) }
         separate(laggard, from: [leader])
         try waitForDecisions(20)

@@ -29,7 +29,8 @@ struct OpenEntry: ~Copyable {
         defer {
             // The next entry is likely to have as many requests as this one.
             let count = requests.count
-            (requests, flush) = ([], false)
+            requests = []
+            flush = false
             requests.reserveCapacity(count + count / 4)
         }
         return sequence.seal(&builder, wall: wall, flush: flush, timeShift: timeShift)

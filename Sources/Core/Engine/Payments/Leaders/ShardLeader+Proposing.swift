@@ -88,7 +88,8 @@ extension ShardLeader {
     /// Stamps and seals the open entry. The leader proposes the entry as soon as the pipeline has room.
     func close() {
         sequence.windows.raise(to: exchange.windows)
-        let (requests, records) = (open.requests, open.records)
+        let requests = open.requests
+        let records = open.records
         let shift = timeouts.stamp(sequence.nextTime(at: wall), at: context.wallReadAt)
         let payload = open.seal(&sequence, wall: wall, timeShift: shift)
         let entry = SealedEntry(

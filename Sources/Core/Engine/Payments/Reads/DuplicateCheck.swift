@@ -138,7 +138,8 @@ final class DuplicateCheck: NodePart {
     }
 
     private func finish(_ check: PendingCheck, isUnreadable: Bool = false) {
-        let (request, shard) = (check.request, check.shard.shard)
+        let request = check.request
+        let shard = check.shard.shard
         count(-check.repeats, of: check)
         check.ended()
         links.release(request)

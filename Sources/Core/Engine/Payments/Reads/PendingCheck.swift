@@ -104,7 +104,8 @@ final class PendingCheck {
         if status == .chooseAnotherSequence || isDecoy || kind == .fetch && !maySee {
             // The requested id was never decided, because the record has another one. Or it must look like that.
             decision.statusCode = (kind == .submit ? status : .notFound).rawValue
-            (decision.outcomeCode, decision.index) = (Outcome.unsupported.rawValue, entry.rawValue)
+            decision.outcomeCode = Outcome.unsupported.rawValue
+            decision.index = entry.rawValue
         } else if maySee {
             decision.statusCode = (kind == .submit ? status : .decided).rawValue
             decision.index = original.index.rawValue
@@ -117,7 +118,8 @@ final class PendingCheck {
             RareEvent.thirdPartyResponse.happened()
             let outcome = late.contains(slot) ? Outcome.dayClosed : .notReserved
             decision.statusCode = SubmitStatus.decided.rawValue
-            (decision.outcomeCode, decision.index) = (outcome.rawValue, entry.rawValue)
+            decision.outcomeCode = outcome.rawValue
+            decision.index = entry.rawValue
         }
         decisions[slot] = decision
     }

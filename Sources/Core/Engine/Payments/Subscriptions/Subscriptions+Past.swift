@@ -28,7 +28,10 @@ struct PastEntries {
     var isReadingOutcomes = false
 
     init(_ entries: ArraySlice<RaftEntry>, from next: Ordinal, of shard: ClearingShard, for feeds: [Feed]) {
-        (self.entries, self.next, self.shard, self.feeds) = (entries, next, shard, feeds)
+        self.entries = entries
+        self.next = next
+        self.shard = shard
+        self.feeds = feeds
     }
 
     /// The ordinals of the records that are left.
@@ -45,7 +48,8 @@ struct PastEntries {
             if let header = entry.header, next < header.firstOrdinal + header.recordCount {
                 let slot = Int(next.rawValue - header.firstOrdinal.rawValue)
                 let taken = outcomes.prefix(min(count, header.recordCount - slot))
-                (next, outcomes) = (next + taken.count, outcomes.dropFirst(taken.count))
+                next = next + taken.count
+                outcomes = outcomes.dropFirst(taken.count)
                 return (entry, header, slot, taken)
             }
             entries.removeFirst()
@@ -159,8 +163,11 @@ extension Subscriptions {
         guard past?.isReadingOutcomes == false, var past = past.take() else { return }
         let shard = past.shard
         let isSlow = mayWait(from: past.next, of: shard)
-        var (room, isUpToDate) = (isSlow ? Limits.feedBusyRecords : context.configuration.feedRecords, false)
-        (room, lastExtraRecords, extraRecords) = (room + extraRecords, extraRecords, 0)
+        var room = isSlow ? Limits.feedBusyRecords : context.configuration.feedRecords
+        var isUpToDate = false
+        room = room + extraRecords
+        lastExtraRecords = extraRecords
+        extraRecords = 0
         while room > 0 {
             if past.outcomes.isEmpty, case let rest = past.rest, !rest.isEmpty {
                 guard let outcomes = outcomesInMemory(rest, of: shard) else {
@@ -202,7 +209,8 @@ extension Subscriptions {
     private func readOutcomes(for waiting: PastEntries) {
         past = waiting
         past?.isReadingOutcomes = true
-        let (shard, rest) = (waiting.shard, waiting.rest)
+        let shard = waiting.shard
+        let rest = waiting.rest
         shard.idRuns.readOutcomes(rest) { [unowned self] outcomes in
             guard let outcomes = outcomes ?? outcomesInMemory(rest, of: shard) else {
                 _ = shard.feeds.endRead()
@@ -228,7 +236,10 @@ extension Subscriptions {
         _ entry: RaftEntry, _ header: EntryHeader, from first: Int, _ outcomes: ArraySlice<UInt8>,
         of shard: ClearingShard
     ) {
-        let (feeds, audiences, ledger, bytes) = (shard.feeds, audiences, shard.ledger, entry.payload.bytes)
+        let feeds = shard.feeds
+        let audiences = audiences
+        let ledger = shard.ledger
+        let bytes = entry.payload.bytes
         for (slot, code) in zip(first..., outcomes) {
             let ordinal = header.firstOrdinal + slot
             let payment = bytes.loadUnaligned(fromByteOffset: EntryHeader.recordOffset(slot), as: Instruction.self)

@@ -122,7 +122,8 @@ final class Subscriptions: NodePart {
         for loss in map.losses
         where loss.shard == subscription.shard && loss.epoch > subscription.epoch && loss.certain <= shared.nextOrdinal
         {
-            (shared.nextOrdinal, shared.ledgerTime) = (loss.certain, min(shared.ledgerTime, loss.certainAt))
+            shared.nextOrdinal = loss.certain
+            shared.ledgerTime = min(shared.ledgerTime, loss.certainAt)
         }
         return subscription.next > shared.nextOrdinal ? shared : nil
     }

@@ -77,7 +77,8 @@ extension Replicas {
     /// be used twice. So replicas send no Raft message before the one that is ahead has compared a checksum.
     private func compareEntries(of group: Group, with position: Int) {
         let other = group.comparison.others[position]
-        let (theirs, last) = (other.claim.committed, other.claim.last)
+        let theirs = other.claim.committed
+        let last = other.claim.last
         if last != .blank {
             switch lookUp(last.index, in: group) {
             case .loading: return

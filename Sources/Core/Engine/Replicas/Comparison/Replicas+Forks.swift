@@ -76,7 +76,9 @@ extension Replicas {
                 search.low = entry.index
                 search.fork.certain = header.firstOrdinal + header.recordCount
                 search.fork.certainAt = header.ledgerTime
-            case .found: (search.high, search.fork.index) = (entry.index, entry.index)
+            case .found:
+                search.high = entry.index
+                search.fork.index = entry.index
             case .notFound: search.low = entry.index
             }
         }
@@ -113,7 +115,8 @@ extension Replicas {
 
     /// Why a replica that is halted, or that a dispute keeps from a leader, is not voting.
     func contradiction(in group: Group) -> NodeStatus.NotVoting? {
-        let (disputes, halted) = (group.comparison.disputes, group.raft.halted)
+        let disputes = group.comparison.disputes
+        let halted = group.raft.halted
         let others = disputes.isEmpty ? "its shard" : Self.named(disputes.map(\.node))
         func reason(_ why: String, do advice: String) -> NodeStatus.NotVoting {
             NodeStatus.NotVoting("\(NodeStatus.NotVoting.contradiction) \(others): \(why)", do: advice)

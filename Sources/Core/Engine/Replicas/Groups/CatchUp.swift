@@ -20,7 +20,9 @@ struct CatchUp {
             (self.round, lastRound) = (nil, now - round.began)
         }
         if applied >= commit {
-            (round, levelAt, lastRound) = (nil, now, .zero)
+            round = nil
+            levelAt = now
+            lastRound = .zero
         } else if round == nil {
             round = (commit, now)
         }

@@ -45,7 +45,8 @@ final class ClearingShard {
     init(of group: Group, ledger: ShardLedger, runs: RunStore) {
         self.group = group
         self.ledger = ledger
-        (idRuns, refundRuns) = (runs.set(.ids, of: ledger.shard)!, runs.set(.refunds, of: ledger.shard)!)
+        idRuns = runs.set(.ids, of: ledger.shard)!
+        refundRuns = runs.set(.refunds, of: ledger.shard)!
         decisions.reserveCapacity(Limits.maximumRecords)
     }
 
@@ -60,7 +61,9 @@ final class ClearingShard {
     func install(_ restored: ShardLedger) {
         ledger = restored
         appliedAt = nil
-        (backfillAfter, hasTriedBackfill, load) = (MonotonicTime(0), false, Load())
+        backfillAfter = MonotonicTime(0)
+        hasTriedBackfill = false
+        load = Load()
     }
 
     // MARK: Apply

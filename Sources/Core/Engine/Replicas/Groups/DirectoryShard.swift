@@ -22,7 +22,8 @@ final class DirectoryShard {
     }
 
     func apply(_ entry: RaftEntry, in context: NodeContext) {
-        let (refusedSecrets, cutOffAt) = (ledger.refusedSecrets, ledger.cutOffAt)
+        let refusedSecrets = ledger.refusedSecrets
+        let cutOffAt = ledger.cutOffAt
         ledger.apply(entry.payload.bytes, index: entry.index, term: entry.term, replies: &replies)
         if ledger.cutOffAt != cutOffAt { cutOffAppliedAt = context.now }
         if ledger.refusedSecrets > refusedSecrets {

@@ -13,7 +13,8 @@ struct ShardAvailability {
 
     /// The last notice of a leader that could decide, or the start of this replica.
     private var last: (term: Term?, at: MonotonicTime)?
-    private var (availableNanoseconds, unavailableNanoseconds): (UInt64, UInt64) = (0, 0)
+    private var availableNanoseconds: UInt64 = 0
+    private var unavailableNanoseconds: UInt64 = 0
     private(set) var delayedAt: MonotonicTime?
     /// The records that this replica has refused as the leader, although nothing was wrong with them.
     private(set) var refused: UInt64 = 0
