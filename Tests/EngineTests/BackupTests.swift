@@ -62,7 +62,7 @@ struct BackupTests {
         -> Int
     {
         let backup = try VerifiedBackup(files)
-        var recovery = Recovery(
+        var recovery = DisasterRecovery(
             nodes: cluster.topology.nodes, lost: [], backup: backup.content, isForced: isForced, recorded: .zero,
             number: cluster.now.rawValue, now: cluster.now)
         var (epoch, requests, end) = (Epoch.zero, 0, cluster.now + .seconds(60))
@@ -164,7 +164,7 @@ struct BackupTests {
                 wipe([request.node])
             }
             Issue.record("the restore went on with another disk")
-        } catch let refusal as Recovery.Refusal {
+        } catch let refusal as DisasterRecovery.Refusal {
             #expect(refusal == .overtaken)
         }
         let lost = try #require(taken)

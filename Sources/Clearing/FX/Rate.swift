@@ -12,7 +12,7 @@ package struct Rate: Hashable, Sendable {
     package var from, to: CurrencyCode
     /// The payer pays `numerator` major units for `denominator` major units of the payee: EUR 100 for CNY 775.
     package var numerator, denominator: UInt64
-    /// In basis points of the whole amount.
+    /// The fee, in basis points of the full amount.
     package var fee: UInt64
     /// Amounts up to this one have no fee. Both limits are minor units of the payee's currency.
     package var freeUpTo, largest: UInt64
@@ -22,9 +22,14 @@ package struct Rate: Hashable, Sendable {
         fee: UInt64 = 0, freeUpTo: UInt64 = 0, largest: UInt64 = Limits.maximumAmount
     ) {
         precondition(Self.terms ~= numerator && Self.terms ~= denominator && Self.fees ~= fee, "no rate")
-        (self.validFrom, self.from, self.to) = (validFrom, from, to)
-        (self.numerator, self.denominator) = (numerator, denominator)
-        (self.fee, self.freeUpTo, self.largest) = (fee, freeUpTo, min(largest, Limits.maximumAmount))
+        self.validFrom = validFrom
+        self.from = from
+        self.to = to
+        self.numerator = numerator
+        self.denominator = denominator
+        self.fee = fee
+        self.freeUpTo = freeUpTo
+        self.largest = min(largest, Limits.maximumAmount)
     }
 
     /// - Parameter amount: what the payee gets, in minor units.

@@ -10,7 +10,7 @@ extension CentralBank {
         /// The last window that the central bank had booked before; 0 = none.
         package let booked: WindowID
         package let window: WindowID
-        /// That of the cumulative reports. With it, an operator confirms the difference.
+        /// The digest of the cumulative reports. An operator quotes it to confirm the difference.
         package let digestText: String
         /// Ascending by participant. Those without a difference are left out.
         package let positions: [NetPosition]
@@ -35,7 +35,8 @@ extension CentralBank {
         var positions = Dictionary(uniqueKeysWithValues: sums.positions.map { ($0.participant, $0) })
         for account in accounts {
             let id = account.participant
-            let (net, due) = (positions[id]?.net ?? 0, positions[id]?.due ?? 0)
+            let net = positions[id]?.net ?? 0
+            let due = positions[id]?.due ?? 0
             positions[id] = NetPosition(
                 participant: id, currency: account.currency, net: net - account.net, due: due - account.due)
         }

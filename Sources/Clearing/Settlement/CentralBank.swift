@@ -12,10 +12,18 @@ package struct CentralBank: Codable, Hashable, Sendable {
         package let participant: ParticipantID
         package let currency: UInt16
         /// In minor units.
-        package fileprivate(set) var money: Int128 = 0
+        package fileprivate(set) var balance: Int128 = 0
         /// The sums of all bookings.
         package fileprivate(set) var net: Int128 = 0
         package fileprivate(set) var due: Int128 = 0
+
+        private enum CodingKeys: String, CodingKey {
+            case participant
+            case currency
+            case balance = "money"
+            case net
+            case due
+        }
     }
 
     /// A settled window.
@@ -44,7 +52,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
     package enum Refusal: Error, Hashable, Sendable, CustomStringConvertible {
         case otherDigest(WindowID, booked: String)
         case notNext(WindowID, last: WindowID)
-        /// A recovery has recorded a newer epoch than the cluster's.
+        /// A disaster recovery has recorded a newer epoch than the cluster's.
         case oldEpoch(Epoch, recorded: Epoch)
         /// The cluster has settled a difference that these books lack.
         case noDifference(Epoch)
@@ -97,9 +105,10 @@ package struct CentralBank: Codable, Hashable, Sendable {
     package internal(set) var transfers: [Transfer] = []
     /// The last sequence that the id of a transfer has got.
     var sequence: UInt64 = 0
-    /// The newest epoch that a recovery has recorded. So also a restore of an old backup uses no epoch twice.
+    /// The newest epoch that a disaster recovery has recorded. Keeping it here ensures that no epoch is used twice,
+    /// even after a restore of an old backup.
     package private(set) var epoch = Epoch.zero
-    /// That of the last booking.
+    /// The epoch of the last booking.
     private(set) var settledEpoch = Epoch.zero
     var agreed: Agreed?
     private var replies = 0
@@ -111,7 +120,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
     /// The last window that is booked; 0 = none.
     package var lastWindow: WindowID { bookings.last?.window ?? .zero }
 
-    /// Whether a recovery has recorded an epoch whose difference is not booked.
+    /// Whether a disaster recovery has recorded an epoch whose difference is not booked.
     package var awaitsDifference: Bool { settledEpoch < epoch }
 
     /// Throws an error if the cluster lacks something that these books know. Nobody else may have noticed it.
@@ -152,9 +161,9 @@ package struct CentralBank: Codable, Hashable, Sendable {
             let index = changed.add(position.net + position.due, to: position.participant, position.currency)
             changed.accounts[index].net += position.net
             changed.accounts[index].due += position.due
-            let money = changed.accounts[index].money
-            guard money >= 0 else {
-                throw .overdrawn(position.participant, by: Money(-money, currency: position.currency))
+            let balance = changed.accounts[index].balance
+            guard balance >= 0 else {
+                throw .overdrawn(position.participant, by: Money(-balance, currency: position.currency))
             }
             let isShort = behaviour.short.contains(position.participant)
             if isShort, position.due > 0 { inDefault.insert(position.participant) }
@@ -169,8 +178,8 @@ package struct CentralBank: Codable, Hashable, Sendable {
     }
 
     /// What the settlement agent holds for a direct participant, in minor units.
-    package func money(of participant: ParticipantID) -> Int128 {
-        accounts.first { $0.participant == participant }?.money ?? 0
+    package func balance(of participant: ParticipantID) -> Int128 {
+        accounts.first { $0.participant == participant }?.balance ?? 0
     }
 
     /// Whether the next reply is lost. The lost ones are spread evenly, beginning with the first.
@@ -186,7 +195,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
         if index == accounts.count || accounts[index].participant != participant {
             accounts.insert(Account(participant: participant, currency: currency), at: index)
         }
-        accounts[index].money += amount
+        accounts[index].balance += amount
         return index
     }
 }

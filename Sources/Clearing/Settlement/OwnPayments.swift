@@ -25,7 +25,7 @@ package struct OwnPayments: Sendable {
         let key: PaymentKey
         /// In minor units.
         package let amount: UInt64
-        /// From 1.
+        /// The line number, counted from 1.
         let number: UInt32
         /// `none` = the line does not say it.
         var creditor = ParticipantID.none
@@ -50,8 +50,8 @@ package struct OwnPayments: Sendable {
     ///
     /// - Parameters:
     ///   - participant: whose list it is.
-    ///   - currency: that of the participant.
-    ///   - window: that of the statement.
+    ///   - currency: the participant's currency.
+    ///   - window: the statement's window.
     ///   - textID: the cluster's id for an id with a text reference, such as `104-104-20261123-order-1234`.
     package init(
         csv bytes: UnsafeRawBufferPointer, of participant: ParticipantID, currency: CurrencyCode, window: WindowID,
@@ -132,13 +132,21 @@ private struct OwnLineReader {
         guard let id = columns["id"], amounts.count == 1 else {
             throw FileError(line: line, reason: "the header needs the column 'id', and either \(choices)")
         }
-        (self.header, self.participant, self.currency, self.window) = (header, participant, currency, window)
-        (idColumn, amountColumn, isDecimal) = (id, amounts[0], columns["amountDecimal"] != nil)
-        (typeColumn, currencyColumn, windowColumn) = (columns["type"], columns["currency"], columns["window"])
-        (statusColumn, outcomeColumn, participantColumn) = (
-            columns["status"], columns["outcome"], columns["participant"]
-        )
-        (debtorColumn, creditorColumn) = (columns["debtor"], columns["creditor"])
+        self.header = header
+        self.participant = participant
+        self.currency = currency
+        self.window = window
+        idColumn = id
+        amountColumn = amounts[0]
+        isDecimal = columns["amountDecimal"] != nil
+        typeColumn = columns["type"]
+        currencyColumn = columns["currency"]
+        windowColumn = columns["window"]
+        statusColumn = columns["status"]
+        outcomeColumn = columns["outcome"]
+        participantColumn = columns["participant"]
+        debtorColumn = columns["debtor"]
+        creditorColumn = columns["creditor"]
         counterpartyColumn = columns["counterparty"]
     }
 

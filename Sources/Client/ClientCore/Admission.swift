@@ -14,23 +14,26 @@ struct Admission {
 
     /// The window grows until payments take this much longer than they do without a queue.
     private static let target = Span.milliseconds(200)
-    /// The same while payments are shed.
+    /// Replaces `target` while payments are being shed.
     private static let overloadTarget = Span.milliseconds(150)
-    /// The window changes once in this time.
+    /// The interval between two adjustments of the window.
     private static let period = Span.milliseconds(100)
-    /// In records. Each change also adds `gain`, so that senders converge to equal shares.
-    private static let (firstWindow, smallestWindow, gain) = (4_096.0, 384.0, 32.0)
+    /// Window sizes, in records. Each change also adds `gain`, so that senders converge to equal shares.
+    private static let firstWindow = 4_096.0
+    private static let smallestWindow = 384.0
+    private static let gain = 32.0
     /// How long a payment may wait in the queue while the shard replies. The backlog of a failover drains in less.
     static let burstWait = Span.milliseconds(400)
-    /// The same until none was shed for a second: a standing queue only adds delay.
+    /// Replaces `burstWait` until no payment has been shed for a second: a standing queue only adds delay.
     private static let overloadWait = Span.milliseconds(100)
 
     var queue = Lane()
     var queuedRequests = 0
-    /// Those that have left the queue, and have not ended.
-    private var (requests, records) = (0, 0)
+    /// The requests that were admitted and have not ended, and the number of their records.
+    private var requests = 0
+    private var records = 0
     private var window = firstWindow
-    /// The records that have ended in a millisecond. It rises within a second, and falls within ten.
+    /// Smoothed throughput, in records per millisecond. It rises within a second, and falls within ten.
     private var rate = 0.0
     /// The reserved payments that probably still wait for the network, and the leader's last `responseDelay`.
     private var reserved = 0.0
@@ -38,10 +41,12 @@ struct Admission {
     private var decayedAt = MonotonicTime(0)
     /// The wait for a reply, and the response delay, without a queue. In nanoseconds. They begin low, because a
     /// client may meet a queue from its first payment on.
-    private var (replyBase, responseBase) = (target.nanoseconds / 2, UInt64(0))
+    private var replyBase = target.nanoseconds / 2
+    private var responseBase = UInt64(0)
     private var sample = Sample(began: MonotonicTime(0))
     /// Since when the shard replies without a long pause, and when it last did.
-    private var (servesSince, repliedAt) = (MonotonicTime(0), MonotonicTime(0))
+    private var servesSince = MonotonicTime(0)
+    private var repliedAt = MonotonicTime(0)
     private var shedAt: MonotonicTime?
 
     /// The waits for replies in one period, in nanoseconds.
@@ -80,23 +85,31 @@ struct Admission {
         if count > 0 { self.responseDelay = responseDelay }
         if responseDelay > .zero { reserved += Double(count) }
         let delay = wait.nanoseconds
-        (sample.sum, sample.count, sample.least) = (sample.sum + delay, sample.count + 1, min(sample.least, delay))
+        sample.sum = sample.sum + delay
+        sample.count = sample.count + 1
+        sample.least = min(sample.least, delay)
     }
 
     /// The client is not told when a reserved payment ends. So each counts for about the response delay.
     mutating func advance(to now: MonotonicTime) {
-        let (delay, elapsed) = (responseDelay.milliseconds, (now - decayedAt).milliseconds)
-        if elapsed > 0 { (reserved, decayedAt) = (elapsed < delay ? reserved * (1 - elapsed / delay) : 0, now) }
+        let delay = responseDelay.milliseconds
+        let elapsed = (now - decayedAt).milliseconds
+        if elapsed > 0 {
+            reserved = elapsed < delay ? reserved * (1 - elapsed / delay) : 0
+            decayedAt = now
+        }
         guard now - sample.began >= Self.period, sample.count > 0 else { return }
         replyBase = min(replyBase, sample.least)
-        // This client causes no queue with so little under way. So the disk or the way has become slower.
+        // This client causes no queue with so little under way. So the disk or the network has become slower.
         if window <= Self.smallestWindow { replyBase += (sample.least - replyBase) / 4 }
-        var (base, measured) = (replyBase, sample.sum / sample.count)
+        var base = replyBase
+        var measured = sample.sum / sample.count
         if reserved >= 1, case let response = responseDelay.nanoseconds, response > 0 {
-            // A lasting delay beside a prompt leader is that of the banks themselves.
+            // If the leader replies promptly, a lasting response delay comes from the banks, and not from a queue.
             let isPrompt = measured < base + Self.target.nanoseconds / 4
             if isPrompt || response < responseBase { responseBase = (7 * responseBase + response) / 8 }
-            (base, measured) = (base + responseBase, measured + response)
+            base = base + responseBase
+            measured = measured + response
         }
         let target = isOverloaded(now) ? Self.overloadTarget : Self.target
         let ratio = Double(base + target.nanoseconds) / Double(measured + 1)

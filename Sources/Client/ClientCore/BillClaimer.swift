@@ -35,7 +35,7 @@ package struct BillClaimer: Sendable {
         case refuse(BillRefusal)
     }
 
-    /// A hostile wallet must not keep the others walking for ever.
+    /// The most claims that are tried for one bill, so that a hostile wallet cannot keep others searching for ever.
     package static let maximumClaims = 32
 
     package private(set) var step: Step
@@ -44,7 +44,8 @@ package struct BillClaimer: Sendable {
     private var position = 0
 
     package init(_ claim: Claim, calendar: ClearingCalendar) {
-        (own, self.calendar) = (claim, calendar)
+        own = claim
+        self.calendar = calendar
         step = claim.hasNearDay ? .submit(.claim(claim, id: claim.bill.claimID(0))) : .refuse(.wrongDay)
     }
 

@@ -108,7 +108,8 @@ extension ClientCore {
         let count = slab.batches[index].records.count
         slab.entries[index].count = Int32(count)
         slab.entries[index].bytes = Int32(FrameHeader.size + 8 + count * Instruction.size)
-        // The order within a request may matter, so one with responses and new payments stays whole, and passes.
+        // The order within a request may matter. So a request with both authorisation responses and new payments is not
+        // split, and bypasses admission.
         let isNewWork =
             slab.batches[index].records.contains(where: \.isNewWork)
             && !slab.batches[index].records.contains { $0.act?.isEnd == true }
@@ -120,7 +121,8 @@ extension ClientCore {
     /// Sends a new request at once if nothing waits before it; otherwise puts it into its lane.
     @inline(__always)
     mutating func dispatch(_ slot: Int32, _ now: MonotonicTime, _ out: inout ClientOutput) {
-        let (identity, route) = (slab.entries[Int(slot)].identity, slab.entries[Int(slot)].route)
+        let identity = slab.entries[Int(slot)].identity
+        let route = slab.entries[Int(slot)].route
         let lane = laneIndex(identity, route)
         if lanes[lane].isEmpty, now >= routes[Int(route)].holdUntil, routes[Int(route)].leader != Route.unknown,
             routes[Int(route)].inflight < configuration.maximumInflightOfShard,

@@ -4,7 +4,7 @@ import SuanpanWire
 /// Where a subscriber resumes: the first payment of each shard that it has not received.
 ///
 /// As text it is `CLUSTER:NUMBER.NUMBER.…`, with a number for each shard. `now` in place of a number means that only
-/// later payments of the shard are wanted. After a recovery a number is `EPOCH-NUMBER`.
+/// later payments of the shard are wanted. After a disaster recovery a number is `EPOCH-NUMBER`.
 public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     package let cluster: ClusterID
     private var next: [Ordinal]
@@ -33,11 +33,12 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Moves the cursor past what was received. Keep it together with what you have booked.
-    package mutating func pass(_ part: FeedPart) { set(part.shard, to: part.next, in: part.epoch) }
+    package mutating func pass(_ part: NotificationBatch) { set(part.shard, to: part.next, in: part.epoch) }
 
     package mutating func set(_ shard: ShardID, to ordinal: Ordinal, in epoch: Epoch) {
         guard next.indices.contains(Int(shard.rawValue) - 1) else { return }
-        (next[Int(shard.rawValue) - 1], epochs[Int(shard.rawValue) - 1]) = (ordinal, epoch)
+        next[Int(shard.rawValue) - 1] = ordinal
+        epochs[Int(shard.rawValue) - 1] = epoch
     }
 
     /// The epoch in which a shard has given its number.
@@ -55,7 +56,9 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     public init?(_ text: String) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count == 2, let cluster = ClusterID(String(parts[0])) else { return nil }
-        (self.cluster, next, epochs) = (cluster, [], [])
+        self.cluster = cluster
+        next = []
+        epochs = []
         for number in parts[1].split(separator: ".", omittingEmptySubsequences: false) {
             let halves = number.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
             guard let epoch = halves.count == 1 ? 0 : UInt16(halves[0]),
@@ -69,10 +72,10 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// What a subscription has received from one shard.
-package struct FeedPart: Sendable {
+package struct NotificationBatch: Sendable {
     package var shard: ShardID
     /// In the order of the shard's log. Often empty: then the subscriber only learns how far the node has looked.
-    package var lines: [FeedLine]
+    package var lines: [PaymentNotification]
     /// Everything below this ordinal has been delivered.
     package var next: Ordinal
     /// Payments below `next` may be missing, because the cluster no longer keeps their day.
@@ -83,7 +86,7 @@ package struct FeedPart: Sendable {
     package var lostAfter: WallTime?
 
     package init(
-        shard: ShardID, lines: [FeedLine], next: Ordinal, isExpired: Bool, epoch: Epoch = .zero,
+        shard: ShardID, lines: [PaymentNotification], next: Ordinal, isExpired: Bool, epoch: Epoch = .zero,
         lostAfter: WallTime? = nil
     ) {
         self.epoch = epoch
@@ -96,14 +99,14 @@ package struct FeedPart: Sendable {
 }
 
 package enum FeedEvent: Sendable {
-    case received(FeedPart)
+    case received(NotificationBatch)
     /// The subscription has ended. It would be refused again.
     case refused(Refusal)
 }
 
 /// One shard of a subscription: its cursor, and the replica that serves it.
 struct FeedStream {
-    /// Contains the cursor.
+    /// The subscription request, which contains the cursor.
     var subscription: Subscribe
     var identity: Int
     var token: UInt64

@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanLogStore
 import SuanpanWire
 
-/// Fetches checkpoints and runs, and removes the files that no base needs any more.
+/// Fetches checkpoints and sorted runs, and removes the files that no base needs any more.
 ///
 /// ```
 ///   a node offers a base ──▶ its checkpoint ──▶ the runs that the backup lacks ──▶ the base's file
@@ -13,11 +13,11 @@ extension BackupFollower {
         let name: String
         var base: BackupBase
         var checkpoint: [UInt8] = []
-        /// The runs that are not finished, once the checkpoint is.
+        /// The sorted runs that remain to be downloaded; `nil` until the checkpoint is complete.
         var runs: [RunFileCheck]?
     }
 
-    /// Pruning looks at so many log files in a tick.
+    /// The most log files that pruning examines in one tick.
     private static let prunedAtOnce = 256
 
     func nextFile(of track: Track) -> BackupPart? {
@@ -50,7 +50,8 @@ extension BackupFollower {
         {
             track.history = History(of: base.through.shard, after: base.first.previous)
             if base.first.previous == base.through.index { track.history.start = base.through }
-            (track.isCutOff, track.currentAt) = (false, nil)
+            track.isCutOff = false
+            track.currentAt = nil
         }
         let newest = track.history.bases(among: bases, isHopeful: true).first?.base.checkpoint
         if newest.map({ $0 >= base.checkpoint }) == true {
@@ -63,7 +64,8 @@ extension BackupFollower {
 
     /// Returns false if the bytes are wrong.
     private func take(_ bytes: Slab, for track: Track, _ map: ClusterMap) throws(BackupError) -> Bool {
-        let (name, cluster) = (track.download!.name, map.topology.cluster)
+        let name = track.download!.name
+        let cluster = map.topology.cluster
         if let run = track.download!.runs?.first?.name {
             guard track.download!.runs![0].take(bytes) else { return false }
             try files.append([bytes], to: Name.run(run))
@@ -73,23 +75,26 @@ extension BackupFollower {
         } else {
             withExtendedLifetime(bytes) { track.download!.checkpoint += bytes.bytes }
             guard bytes.count < BackupPart.chunkBytes else { return true }
-            let (file, base) = (Slab(track.download!.checkpoint), track.download!.base)
+            let file = Slab(track.download!.checkpoint)
+            let base = track.download!.base
             guard
                 let loaded = LoadedCheckpoint(file, cluster: cluster, shard: base.through.shard, index: base.checkpoint)
             else { return false }
-            let (runs, present) = (base.runs.filter { $0.ordinals.lowerBound < loaded.border.ordinal }, try names())
+            let runs = base.runs.filter { $0.ordinals.lowerBound < loaded.border.ordinal }
+            let present = try names()
             track.download!.base.runs = runs
             track.download!.runs = runs.filter { !present.contains(Name.run($0)) }.map {
                 RunFileCheck($0, cluster: cluster)
             }
         }
         guard let download = track.download, download.runs?.isEmpty == true else { return true }
-        // Another process may have pruned a run that no base named.
+        // Another process may have pruned a sorted run that no base named.
         guard try names().isSuperset(of: download.base.runs.map(Name.run)) else { return false }
         try files.write([Slab(download.checkpoint)], as: Name.checkpoint(of: name))
         try files.write([Envelope.bytes(download.base, of: map)], as: name)
         bases.append((name, download.base))
-        (track.download, track.offeredAt) = (nil, download.base.through.ledgerTime)
+        track.download = nil
+        track.offeredAt = download.base.through.ledgerTime
         return true
     }
 
@@ -110,7 +115,7 @@ extension BackupFollower {
                 if count > 0 { track.history.start = track.history.pieces[count - 1].end }
                 track.history.pieces.removeFirst(count)
             }
-            // The newest file says where the idle shards are.
+            // Never prune the newest log file: it says where the logs of idle shards end.
             pruning = (first, names.filter { Name.numbers(in: $0, of: "log") != nil }.dropLast())
         }
         for _ in 0..<Self.prunedAtOnce {
@@ -123,7 +128,7 @@ extension BackupFollower {
         }
     }
 
-    /// A base goes before its files, so an interruption leaves no base that lacks one.
+    /// A base is removed before its files, so an interruption leaves no base that lacks one.
     private func removeBases(below kept: [LogIndex], among names: [String], _ map: ClusterMap) throws(BackupError) {
         func isOld(_ name: String, _ kind: String) -> Bool {
             guard let numbers = Name.numbers(in: name, of: kind), numbers.count == 3, numbers[0] < kept.count
@@ -136,7 +141,7 @@ extension BackupFollower {
                 try files.remove(name)
                 continue
             }
-            // Another process may have written it.
+            // Another process may have written this base.
             let base =
                 bases.first { $0.name == name }?.base ?? (try? Envelope<BackupBase>(name, in: files, of: map).head)
             needed.formUnion(base?.runs.map(Name.run) ?? [])

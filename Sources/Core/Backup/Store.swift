@@ -9,15 +9,15 @@ import SuanpanWire
 /// What the heads of a backup's files say (docs/reference/backup.md). It needs about 300 bytes for each piece.
 struct Store {
     let files: any BackupFiles
-    /// The newest one.
+    /// The newest cluster map in the backup.
     private(set) var map: ClusterMap?
-    /// Those whose files are there.
+    /// The bases whose checkpoint and sorted runs are all present.
     private(set) var bases: [StoredBase] = []
     /// The files that were left out, and why.
     private(set) var problems: [BackupError] = []
     private(set) var lastNumber: UInt64 = 0
     private var histories: [ShardID: History] = [:]
-    /// The first file that goes on from the start of each history.
+    /// For each shard, the first log file that continues from the start of its history. An error about a gap names it.
     private var firstFiles: [ShardID: String] = [:]
 
     /// - Parameter cluster: the one that the files must belong to; `nil` = that of the newest map.
@@ -50,7 +50,7 @@ struct Store {
     private mutating func readLogs(_ names: [String]) {
         var tips: [ShardID: Piece] = [:]
         var pieces: [LogEnd: Piece] = [:]
-        /// The first file that names a mark for which it knows no piece.
+        /// For each log position at which no earlier piece ends, the first file with a piece that begins there.
         var claims: [LogEnd: String] = [:]
         for name in names {
             guard let number = Name.numbers(in: name, of: "log")?[0] else { continue }
@@ -58,7 +58,8 @@ struct Store {
             lastNumber = max(lastNumber, number)
             var offset = file.end
             for var piece in file.head.all {
-                (piece.file, piece.offset) = (name, offset)
+                piece.file = name
+                piece.offset = offset
                 offset += Int(piece.length)
                 if tips[piece.end.shard]?.end.isBehind(piece.end) ?? true { tips[piece.end.shard] = piece }
                 if pieces[piece.before] == nil, claims[piece.before] == nil { claims[piece.before] = name }
@@ -72,7 +73,8 @@ struct Store {
                 history.start = piece.before
             }
             history.pieces.reverse()
-            (histories[shard], firstFiles[shard]) = (history, claims[history.start])
+            histories[shard] = history
+            firstFiles[shard] = claims[history.start]
         }
     }
 
@@ -86,7 +88,8 @@ struct Store {
     }
 
     func checkpoint(of stored: StoredBase, cluster: ClusterID) throws(BackupError) -> LoadedCheckpoint {
-        let (name, base) = (Name.checkpoint(of: stored.name), stored.base)
+        let name = Name.checkpoint(of: stored.name)
+        let base = stored.base
         let file = try files.read(name, offset: 0, count: .max)
         guard let loaded = LoadedCheckpoint(file, cluster: cluster, shard: base.through.shard, index: base.checkpoint)
         else { throw .damaged(name) }
@@ -107,7 +110,7 @@ package struct VerifiedBackup {
 
     package struct Shard: Hashable, Sendable {
         package let end: LogEnd
-        /// A restore begins with it; 0 = with the first entry.
+        /// The checkpoint with which a restore begins; 0 = it begins with the first entry.
         package let checkpoint: LogIndex
         package var entries = 0
         package var records = 0
@@ -115,14 +118,14 @@ package struct VerifiedBackup {
     }
 
     let store: Store
-    /// The newest one, with the highest incarnations that any log names.
+    /// The newest cluster map, with the highest incarnations that any log names.
     private var map: ClusterMap
     package private(set) var shards: [Shard] = []
     private var problems: [BackupError]
-    /// The runs that were checked, with the digest at their start.
+    /// The sorted runs that were checked, with the digest at their start.
     private var runs: [RunName: UInt64] = [:]
 
-    package var content: Recovery.Backup { Recovery.Backup(map: map, ends: shards.map(\.end)) }
+    package var content: DisasterRecovery.Backup { DisasterRecovery.Backup(map: map, ends: shards.map(\.end)) }
 
     package init(_ files: any BackupFiles, cluster: ClusterID? = nil) throws(Problems) {
         do { store = try Store(files, cluster: cluster) } catch { throw Problems(all: [error]) }
@@ -161,11 +164,12 @@ package struct VerifiedBackup {
         shards.append(shard)
     }
 
-    /// A node stops for good at an entry that does not continue its log. So none may reach it.
+    /// Rejects entries that are malformed or out of sequence: applying one would crash the restored node.
     private mutating func check(_ piece: Piece, of shard: inout Shard, next: inout Ordinal?) throws(BackupError) {
         var ordinal = next.take()
         let bytes = try store.bytes(of: piece)
-        var (isSound, time) = (piece.before.term <= piece.end.term, piece.before.ledgerTime)
+        var isSound = piece.before.term <= piece.end.term
+        var time = piece.before.ledgerTime
         let end = try? Piece.scan(bytes, after: piece.before, term: piece.end.term) { mark, kind, payload in
             if kind == .configuration {
                 if let membership = try? Membership.decode(payload) { note(membership) } else { isSound = false }
@@ -175,7 +179,8 @@ package struct VerifiedBackup {
             guard let header = view?.header, header.ledgerTime > time,
                 header.firstOrdinal == ordinal ?? header.firstOrdinal
             else { return isSound = false }
-            (time, ordinal) = (header.ledgerTime, header.firstOrdinal + header.recordCount)
+            time = header.ledgerTime
+            ordinal = header.firstOrdinal + header.recordCount
             shard.records += header.recordCount
         }
         guard isSound, end == piece.end else { throw .damaged(piece.file) }
@@ -184,7 +189,7 @@ package struct VerifiedBackup {
         shard.bytes += bytes.count
     }
 
-    /// The digests lead from the checkpoint's memtables down through all runs.
+    /// Checks a base: an unbroken chain of digests must lead from the checkpoint's memtables through all sorted runs.
     private mutating func check(_ stored: StoredBase, in history: History) throws(BackupError) {
         let checkpoint = try store.checkpoint(of: stored, cluster: map.topology.cluster)
         note(checkpoint.info.membership)
@@ -194,11 +199,13 @@ package struct VerifiedBackup {
         for kind in RunKind.allCases {
             var (ordinal, digest) = checkpoint.border
             for (position, name) in stored.base.runs.filter({ $0.kind == kind }).reversed().enumerated() {
-                let (end, start) = (name.ordinals.upperBound, try startDigest(of: name))
+                let end = name.ordinals.upperBound
+                let start = try startDigest(of: name)
                 guard end == ordinal ? name.digest == digest : end > ordinal && position == 0 else {
                     throw .damaged(stored.name)
                 }
-                (ordinal, digest) = (name.ordinals.lowerBound, start)
+                ordinal = name.ordinals.lowerBound
+                digest = start
             }
         }
     }

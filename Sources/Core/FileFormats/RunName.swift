@@ -1,12 +1,12 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-/// Names a run. Its bytes follow from the log alone, so runs of one name are equal on all replicas.
+/// Names a sorted run. Its bytes follow from the log alone, so runs of one name are equal on all replicas.
 package struct RunName: Hashable, Sendable {
     package var kind: RunKind
     package var shard: ShardID
     package var ordinals: Range<Ordinal>
-    /// The digest of the index at the end of the run. An unsafe recovery can give ordinals again, but not this.
+    /// The digest of the index at the end of the sorted run. An unsafe recovery can give ordinals again, but not this.
     package var digest: UInt64
 
     package init(_ kind: RunKind, _ shard: ShardID, _ ordinals: Range<Ordinal>, digest: UInt64) {
@@ -33,7 +33,9 @@ extension RunName: WireValue {
     package init(decoding reader: inout WireReader) throws(WireError) {
         var kind = RunKind.ids
         try reader.field(&kind, "run kind")
-        let (shard, from, to): (ShardID, Ordinal, Ordinal) = (try reader.id(), try reader.id(), try reader.id())
+        let shard: ShardID = try reader.id()
+        let from: Ordinal = try reader.id()
+        let to: Ordinal = try reader.id()
         guard from < to, to.rawValue <= Ordinal.count else { throw .invalid(field: "run range", value: to.rawValue) }
         self.init(kind, shard, from..<to, digest: try reader.u64())
     }

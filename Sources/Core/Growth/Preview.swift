@@ -14,7 +14,7 @@ package struct Preview: Sendable {
     package private(set) var moves: [Move]
     /// The map after the last change.
     package private(set) var end: ClusterMap
-    /// Why it would not come to an end. Empty = it does.
+    /// Why the plan would not finish; empty = it finishes.
     package private(set) var blockers: [String] = []
 
     package init(_ census: Census) {
@@ -55,7 +55,8 @@ extension Census {
             report.mapNumber = map.number
             report.replicas = map.shards(of: report.replica.node).map { shard in
                 var replica = leaders[Int(shard.rawValue)] ?? ReplicaReport(shard: shard)
-                (replica.voters, replica.others) = (voters[Int(shard.rawValue)], [])
+                replica.voters = voters[Int(shard.rawValue)]
+                replica.others = []
                 return replica
             }
             report.freeDiskBytes = free(report.freeDiskBytes, old, \.diskBytes)
@@ -72,7 +73,7 @@ extension Census {
         guard case .decommission(let nodes) = edit else { return next }
         var census = self
         census.map.wantsRebalance = false
-        // It must not take away the place that an earlier decommission needs, either.
+        // The edit must not take away the place that an earlier decommission needs, either.
         let stuck = Preview(census).end.leaving
         census.map.leaving = next.leaving
         let preview = Preview(census)
@@ -120,7 +121,8 @@ extension ClusterMap {
             next.deadAfterSeconds = seconds
         case .readdress(var node):
             let old = try known(node.id)
-            (node.city, node.dataCentre) = (old.city, old.dataCentre)
+            node.city = old.city
+            node.dataCentre = old.dataCentre
             next.topology.nodes.removeAll { $0.id == node.id }
             try next.add(node)
         }

@@ -2,8 +2,8 @@ import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanWire
 
-/// Reads the entries, tables, checkpoints and runs of a node again and again. So damage is found, and repaired, while
-/// other nodes still have a copy.
+/// Reads the entries, tables, checkpoints and sorted runs of a node again and again. So damage is found, and repaired,
+/// while other nodes still have a copy.
 ///
 /// A *pass* reads the files that exist at its beginning. It is paced to take `period`, or less if the files are small.
 package final class Scrubber {
@@ -14,34 +14,40 @@ package final class Scrubber {
     /// What the next read of a file checks.
     private enum Part {
         case table(of: UInt64, Range<Int>)
-        /// In the order of their offsets. After an unreadable sector, each is read alone.
+        /// Entries of a segment, in the order of their offsets. After an unreadable sector, each is read alone.
         case entries(of: UInt64, ArraySlice<(shard: ShardID, ref: EntryRef)>, areSingle: Bool)
         case header(CheckpointInfo)
-        /// `checksum` is that of the bytes of the first section that are `done`.
+        /// Sections of a checkpoint. `checksum` covers the `done` bytes that were read of the first section.
         case sections(CheckpointInfo, ArraySlice<CheckpointHeader.Section>, done: Int, checksum: UInt32)
         case blocks(Run, Range<Int>)
     }
 
     package private(set) var progress = NodeStatus.Scrub()
-    /// When the last whole pass ended. Before that, when the node started.
+    /// When the last complete pass ended. Before that, when the node started.
     package private(set) var finishedAt: MonotonicTime
     /// Whether an operator waits for this pass, so that it makes no pauses.
     package private(set) var isHurried = false
     private let runs: RunStore
     private let period: MonotonicTime.Span
-    /// Those that are left in this pass. `part` belongs to the first one.
+    /// The files that are left in this pass. `part` belongs to the first one.
     private var files: ArraySlice<(name: FileName, bytes: Int)> = []
     private var part: Part?
     private var read: (range: Range<Int>, result: DiskCompletion.Result?)?
     private var due: MonotonicTime
 
     package init(_ runs: RunStore, period: MonotonicTime.Span, now: MonotonicTime) {
-        (self.runs, self.period, finishedAt, due) = (runs, period, now, now + min(period, Self.longestPause))
+        self.runs = runs
+        self.period = period
+        finishedAt = now
+        due = now + min(period, Self.longestPause)
     }
 
     /// Begins a new pass without pauses, and returns its number.
     package func hurry() -> Int {
-        (isHurried, due, files, part) = (true, MonotonicTime(0), [], nil)
+        isHurried = true
+        due = MonotonicTime(0)
+        files = []
+        part = nil
         return progress.begun + 1
     }
 
@@ -77,7 +83,8 @@ package final class Scrubber {
         let range = range(of: part)
         let share = min(1, Double(range.count) / Double(progress.totalBytes))
         let pause = MonotonicTime.Span(nanoseconds: UInt64(Double(period.nanoseconds) * share))
-        (read, due) = ((range, nil), isHurried ? now : now + min(pause, Self.longestPause))
+        read = (range, nil)
+        due = isHurried ? now : now + min(pause, Self.longestPause)
         runs.disk.perform(.read(file, offset: UInt64(range.lowerBound), count: range.count)) { [unowned self] in
             read?.result = $0
         }
@@ -91,13 +98,16 @@ package final class Scrubber {
         all += runs.sets.flatMap(\.sound).map { (.run($0.name), Int($0.header?.bytes ?? 0)) }
         files = all.shuffled(using: &random)[...]
         progress.begun += 1
-        (progress.doneBytes, progress.totalBytes) = (0, all.reduce(0) { $0 + $1.bytes })
+        progress.doneBytes = 0
+        progress.totalBytes = all.reduce(0) { $0 + $1.bytes }
     }
 
     private func endFile(_ now: MonotonicTime) {
         progress.doneBytes += files.removeFirst().bytes
         guard files.isEmpty else { return }
-        (progress.finished, finishedAt, isHurried) = (progress.begun, now, false)
+        progress.finished = progress.begun
+        finishedAt = now
+        isHurried = false
         due = now + min(period, Self.longestPause)
     }
 
@@ -144,7 +154,7 @@ package final class Scrubber {
         }
     }
 
-    /// Reports damage to the log or the runs, which repair it. Returns the next part of the file.
+    /// Reports damage to the log or the sorted runs, which repair it. Returns the next part of the file.
     private func check(
         _ part: Part, _ slab: Slab, at range: Range<Int>, _ log: inout NodeLog, _ events: inout [LogEvent]
     ) -> Part? {
@@ -158,23 +168,24 @@ package final class Scrubber {
         case .entries(let segment, var entries, let areSingle):
             guard log.segments.info(of: segment) != nil else { return nil }
             if slab.count < range.count, !areSingle { return .entries(of: segment, entries, areSingle: true) }
-            var isWhole = true
+            var areAllIntact = true
             while let (shard, ref) = entries.first, ref.end <= range.upperBound {
                 entries.removeFirst()
                 let bytes = slab.bytes.dropFirst(Int(ref.offset) - range.lowerBound).prefix(Int(ref.length))
                 guard crc32c(UnsafeRawBufferPointer(rebasing: bytes)) != ref.checksum else { continue }
-                isWhole = false
+                areAllIntact = false
                 guard log.uses(ref, of: shard, in: segment) else { continue }
                 progress.damaged += 1
                 log.found(damaged: ref, of: shard, in: segment, &events)
             }
-            return entries.isEmpty ? nil : .entries(of: segment, entries, areSingle: areSingle && isWhole)
+            return entries.isEmpty ? nil : .entries(of: segment, entries, areSingle: areSingle && areAllIntact)
         case .header(let info):
             let header = CheckpointHeader(slab.bytes, cluster: log.cluster, shard: info.shard, index: info.index)
             guard let header, !header.sections.isEmpty else { return discard(info, &log, &events) }
             return .sections(info, header.sections[...], done: 0, checksum: 0)
         case .sections(let info, let sections, let done, let before):
-            let (section, checksum) = (sections[sections.startIndex], crc32c(slab.bytes, from: before))
+            let section = sections[sections.startIndex]
+            let checksum = crc32c(slab.bytes, from: before)
             if done + range.count < section.length {
                 return .sections(info, sections, done: done + range.count, checksum: checksum)
             }
@@ -207,7 +218,7 @@ extension NodeLog {
         logs.contains { $0.index.extents.contains { $0.segment == segment } }
     }
 
-    /// Whether a read of the entry would still use this record. A truncation or a repair may have replaced it.
+    /// Whether a read of the entry would still use this log record. A truncation or a repair may have replaced it.
     fileprivate mutating func uses(_ ref: EntryRef, of shard: ShardID, in segment: UInt64) -> Bool {
         let slot = slot(shard)
         guard logs[slot].index.find(ref.index)?.segment == segment,

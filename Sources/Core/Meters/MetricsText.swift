@@ -13,7 +13,8 @@ package struct MetricsText: Sendable {
     /// Adds each metric with all its samples, because HELP and TYPE may appear only once for each name.
     package mutating func add<Source>(_ meters: [Meter<Source>], of source: Source) {
         for meter in meters {
-            (name, labels) = (meter.metric.name, meter.metric.labels)
+            name = meter.metric.name
+            labels = meter.metric.labels
             text += "# HELP \(name) \(meter.metric.help)\n# TYPE \(name) \(meter.metric.kind.rawValue)\n"
             meter.write(source, &self)
         }
@@ -28,7 +29,7 @@ package struct MetricsText: Sendable {
     }
 
     private static func escaped(_ text: String) -> String {
-        // Hardly any text needs it, and going through the characters costs most of the time of a page.
+        // Hardly any text needs escaping, and going through the characters costs most of the time of a page.
         guard text.utf8.contains(where: { $0 == 0x5C || $0 == 0x0A || $0 == 0x22 }) else { return text }
         return text.map { character in
             switch character {

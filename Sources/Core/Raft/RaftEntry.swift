@@ -52,8 +52,8 @@ package struct HardState: Hashable, Sendable, CustomStringConvertible {
     package var description: String { "term \(term) vote \(vote.map(\.description) ?? "none") commit \(commit)" }
 }
 
-/// Consecutive log entries with the same term. The run starts at `firstIndex` and ends before the next run.
-package struct TermRun: Hashable, Sendable {
+/// Consecutive log entries with the same term. The span starts at `firstIndex` and ends before the next span.
+package struct TermSpan: Hashable, Sendable {
     package var firstIndex: LogIndex
     package var term: Term
 
@@ -83,7 +83,7 @@ package struct Fence: OptionSet, Hashable, Sendable {
     /// No undamaged checkpoint reaches the log's start. The log itself is complete, so the replica votes and
     /// acknowledges. But it can apply nothing, so it does not campaign until `stateRestored` or `snapshotInstalled`.
     package static let noState = Fence(rawValue: 8)
-    /// Recovery finds these conditions again at every start, so they are not saved.
+    /// Log replay finds these conditions again at every start, so they are not saved.
     package static let evident: Fence = [.noCampaign, .noState]
 }
 
@@ -107,9 +107,10 @@ package struct RecoveredState: Sendable {
     /// The last entry that the newest checkpoint covers; the log may start after it. Zero without a checkpoint.
     package var snapshotIndex: LogIndex
     package var snapshotTerm: Term
-    /// Terms of the entries up to `lastIndex`, in ascending order. Runs below the snapshot are ignored. If the log's
-    /// term at `snapshotIndex` is not `snapshotTerm`, the snapshot has replaced the whole log, and the log is dropped.
-    package var termRuns: [TermRun]
+    /// Terms of the entries up to `lastIndex`, in ascending order. Term spans below the snapshot are ignored. If the
+    /// log's term at `snapshotIndex` is not `snapshotTerm`, the snapshot has replaced the whole log, and the log is
+    /// dropped.
+    package var termSpans: [TermSpan]
     /// Last entry of the log; equal to `snapshotIndex` if the log is empty.
     package var lastIndex: LogIndex
     /// Membership entries of the log after the snapshot, in ascending order.
@@ -122,7 +123,7 @@ package struct RecoveredState: Sendable {
 
     package init(
         hardState: HardState = .initial, membership: Membership, snapshotIndex: LogIndex = .zero,
-        snapshotTerm: Term = .zero, termRuns: [TermRun] = [], lastIndex: LogIndex = .zero,
+        snapshotTerm: Term = .zero, termSpans: [TermSpan] = [], lastIndex: LogIndex = .zero,
         configurationEntries: [(LogIndex, Membership)] = [], fence: Fence = [], holeIndex: LogIndex? = nil,
         guessed: [Range<LogIndex>] = []
     ) {
@@ -130,7 +131,7 @@ package struct RecoveredState: Sendable {
         self.membership = membership
         self.snapshotIndex = snapshotIndex
         self.snapshotTerm = snapshotTerm
-        self.termRuns = termRuns
+        self.termSpans = termSpans
         self.lastIndex = lastIndex
         self.configurationEntries = configurationEntries
         self.fence = fence

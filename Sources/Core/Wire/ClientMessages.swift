@@ -46,7 +46,8 @@ public struct Hello: ClientMessage, Hashable {
     public var name: String
     /// The number of the sender's map; 0 = it has none, or is a client.
     public var mapNumber: UInt64
-    /// Of what is fixed in the sender's map. A node must send it to a peer. A client that has a topology file should send it.
+    /// The digest of what is fixed in the sender's map. A node must send it to a peer. A client that has a topology
+    /// file should send it.
     public var digest: TopologyDigest?
 
     public init(
@@ -81,7 +82,8 @@ public struct Hello: ClientMessage, Hashable {
         try coder.check(minimumVersion <= maximumVersion, "hello versions", minimumVersion)
         try coder.field(&cluster)
         try coder.field(&side, "hello side")
-        var (node, incarnation) = (replica?.node, replica?.incarnation)
+        var node = replica?.node
+        var incarnation = replica?.incarnation
         try coder.field(&node)
         try coder.field(&incarnation)
         if let node, let incarnation { replica = ReplicaID(node: node, incarnation: incarnation) }

@@ -6,7 +6,7 @@ public struct ClusterRequest: Request, Hashable {
     public static let hasLargeReply = true
     public static let frameType = FrameType.cluster
 
-    /// The node whose view is wanted. It is not sent.
+    /// The node whose view is wanted. This field is not encoded.
     public var receiver: RequestTarget
     public init(to receiver: RequestTarget = .anyNode) { self.receiver = receiver }
 
@@ -104,7 +104,8 @@ public struct GroupStatus: WireStruct, Hashable {
         try coder.field(&lastTerm)
         try coder.field(&ledgerTime)
         try coder.field(&directoryVersion)
-        var (first, last) = (openDays?.lowerBound ?? BusinessDay.none, openDays?.upperBound ?? BusinessDay.none)
+        var first = openDays?.lowerBound ?? BusinessDay.none
+        var last = openDays?.upperBound ?? BusinessDay.none
         try coder.field(&first)
         try coder.field(&last)
         try coder.check(first <= last, "open days", first.rawValue)

@@ -33,7 +33,8 @@ extension WindowOperation: WireValue {
 
     public init(decoding reader: inout WireReader) throws(WireError) {
         let tag = try reader.u16()
-        let (epoch, window): (Epoch, WindowID) = (try reader.id(), try reader.id())
+        let epoch: Epoch = try reader.id()
+        let window: WindowID = try reader.id()
         let value = try reader.u64()
         switch (tag, epoch) {
         case (1, .zero) where window > .zero && value == 0: self = .cutOff(window)
@@ -91,7 +92,7 @@ public struct WindowReply: ClientMessage, Hashable {
 
     public var result: Result
     public var windows: WindowState
-    /// Of the window that was settled last; 0 = none.
+    /// The digest of the window that was settled last; 0 = none.
     public var digest: UInt64
     public var scheduleSeconds: UInt32
     /// The ledger time of the last cut-off; 0 = there was none.

@@ -34,7 +34,8 @@ package struct BankBehaviour: Hashable, Sendable {
     /// money.
     package static let usual: BankBehaviour = {
         var behaviour = BankBehaviour()
-        (behaviour.medianMilliseconds, behaviour.tailMilliseconds) = (60, 200)
+        behaviour.medianMilliseconds = 60
+        behaviour.tailMilliseconds = 200
         behaviour.declines = [
             Decline(.accountInsufficientFunds, share: 0.025), Decline(.accountLimitExceeded, share: 0.005),
             Decline(.accountBlocked, share: 0.003), Decline(.payerNotVerified, share: 0.003),
@@ -43,7 +44,7 @@ package struct BankBehaviour: Hashable, Sendable {
         return behaviour
     }()
 
-    /// From a response to the second response to the same request.
+    /// The time from a response to the second response to the same request.
     private static let pause: UInt64 = 10
 
     package init() {}
@@ -128,6 +129,6 @@ package struct BankResponses: Hashable, Sendable {
 package struct BankResponse: Hashable, Sendable {
     /// Why the bank declines; `nil` = it approves.
     package var reason: Outcome?
-    /// From the request to the response.
+    /// The time from the request to the response.
     package var delayMilliseconds: UInt64 = 0
 }

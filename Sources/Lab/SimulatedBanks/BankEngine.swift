@@ -72,7 +72,8 @@ final class BankEngine: ClientDriverOwner {
             if !output.completions.isEmpty { try desk.ended(output.completions, mayRepeat: phase != .draining) }
             if !output.calls.isEmpty { try signings.receive(output.calls) }
             guard !output.feeds.isEmpty else { return }
-            let (now, others) = (milliseconds(Clocks.monotonic()), configuration.leftOut())
+            let now = milliseconds(Clocks.monotonic())
+            let others = configuration.leftOut()
             for (token, event) in output.feeds {
                 switch event {
                 case .refused(let refusal): end(.failure(ClientError.refused(refusal)))
@@ -86,7 +87,7 @@ final class BankEngine: ClientDriverOwner {
     }
 
     private func receive(
-        _ part: FeedPart, identity: Int, except others: Set<ParticipantID>, _ now: UInt64
+        _ part: NotificationBatch, identity: Int, except others: Set<ParticipantID>, _ now: UInt64
     ) throws(Failure) {
         guard phase == .subscribing || phase == .responding else { return }
         let lines = others.isEmpty ? part.lines : part.lines.filter { !others.contains($0.payment.authoriser ?? .none) }

@@ -6,11 +6,11 @@ import Subprocess
 import Synchronization
 import SystemPackage
 
-/// Lets a command go on in the background after its start has succeeded.
+/// Lets a command continue in the background after its start has succeeded.
 ///
 /// ```
 /// command ──starts the same command line──▶ daemon: prints on the same terminal, until it is ready
-///         ◀────────── exit code ─────────── daemon: goes on alone, and prints to its log
+///         ◀────────── exit code ─────────── daemon: continues alone, and prints to its log
 /// ```
 /// The daemon's standard input is a socket to the command. If that ends first, the daemon takes it for Ctrl-C. So a
 /// command that is interrupted or killed leaves no cluster behind that is half started.
@@ -26,7 +26,8 @@ package enum Daemon {
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
             throw Failure.file(path: "the daemon", action: "make a socket for", code: errno)
         }
-        let (ours, theirs) = (ends[0], ends[1])
+        let ours = ends[0]
+        let theirs = ends[1]
         var options = PlatformOptions()
         options.createSession = true
         let result = try await Subprocess.run(

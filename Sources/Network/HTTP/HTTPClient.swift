@@ -22,7 +22,10 @@ package final class HTTPClient: Sendable {
 
     /// - Parameter credentials: for HTTPS. Then the server needs a certificate of the same authority that names `host`.
     package init(host: String, port: Int, credentials: TLSCredentials? = nil, bodyBytes: Int = 8 << 20) {
-        (self.host, self.port, self.credentials, self.bodyBytes) = (host, port, credentials, bodyBytes)
+        self.host = host
+        self.port = port
+        self.credentials = credentials
+        self.bodyBytes = bodyBytes
         state = .makeEmptyBox(eventLoop: loop)
     }
 
@@ -35,7 +38,7 @@ package final class HTTPClient: Sendable {
 
     /// Sends a request once.
     ///
-    /// - Throws: if no whole response arrives within `timeout`. The server may have carried out the request.
+    /// - Throws: if no complete response arrives within `timeout`. The server may have carried out the request.
     package func send(_ request: HTTPRequest, timeout: Duration) async throws -> HTTPResponse {
         let response = loop.makePromise(of: HTTPResponse.self)
         let timeout = TimeAmount(timeout)
@@ -79,7 +82,8 @@ package final class HTTPClient: Sendable {
     }
 
     private func prepare(_ channel: any Channel) throws {
-        let (pipeline, reader) = (channel.pipeline.syncOperations, ResponseReader(channel))
+        let pipeline = channel.pipeline.syncOperations
+        let reader = ResponseReader(channel)
         if let tls = state.value?.tls {
             let handler = try TLSHandler(context: tls.context, buffers: tls.buffers, host: host) { result in
                 if case .failure(let error) = result { reader.response?.fail(error) }
@@ -101,7 +105,7 @@ package final class HTTPClient: Sendable {
         reader.channel.write(HTTPClientRequestPart.body(.byteBuffer(request.body)), promise: nil)
         reader.channel.writeAndFlush(HTTPClientRequestPart.end(nil), promise: nil)
         response.futureResult.assumeIsolated().whenComplete { [self] result in
-            // After a failure, a late response would be taken for that of the next request.
+            // After a failure, a late response would be taken for the response to the next request.
             guard let headers = try? result.get().headers, !headers["Connection"].contains("close"),
                 state.value?.isClosed == false
             else { return reader.channel.close(promise: nil) }

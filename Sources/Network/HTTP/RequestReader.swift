@@ -59,7 +59,7 @@ final class RequestReader: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) { take(.success(unwrapInboundIn(data))) }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        // The caller sends nothing more. It may still wait for the response to a whole request.
+        // The caller sends nothing more. It may still wait for the response to a complete request.
         if isReceiving, event as? ChannelEvent == .inputClosed { close() }
     }
 
@@ -81,7 +81,10 @@ final class RequestReader: ChannelInboundHandler {
     }
 
     private func begin() {
-        if phase == .idle { (phase, deadline) = (.receiving, .now() + limits.timeout) }
+        if phase == .idle {
+            phase = .receiving
+            deadline = .now() + limits.timeout
+        }
     }
 
     private func take(_ part: Result<HTTPServerRequestPart, HTTPError>) {
@@ -120,8 +123,8 @@ final class RequestReader: ChannelInboundHandler {
             if let admit = server.admit { bodyLimit = try admit(head) }
             if head.bodyLength ?? 0 > bodyLimit { throw tooLarge }
             guard waits else { return }
-            let goOn = HTTPResponseHead(version: .http1_1, status: .continue)
-            channel.writeAndFlush(HTTPServerResponsePart.head(goOn), promise: nil)
+            let continueHead = HTTPResponseHead(version: .http1_1, status: .continue)
+            channel.writeAndFlush(HTTPServerResponsePart.head(continueHead), promise: nil)
         } catch {
             // To skip a short body costs less than the caller's next handshake.
             if waits || head.bodyLength ?? .max > limits.bodyBytes { refuseAndEnd(error) } else { refusal = error }
@@ -140,7 +143,10 @@ final class RequestReader: ChannelInboundHandler {
     }
 
     private func finish(_ request: Result<HTTPRequest, HTTPError>) {
-        (phase, deadline, body, refusal) = (.responding, nil, ByteBuffer(), nil)
+        phase = .responding
+        deadline = nil
+        body = ByteBuffer()
+        refusal = nil
         let reader = NIOLoopBound(self, eventLoop: channel.eventLoop)
         server.handler(request, HTTPConnection(channel: channel, headers: server.headers, reader: reader))
     }
@@ -179,7 +185,7 @@ final class RequestReader: ChannelInboundHandler {
     private func end(after lastWrite: EventLoopFuture<Void>) {
         lastWrite.assumeIsolated().whenComplete { _ in
             guard self.limits.keepAlive != nil else { return self.close() }
-            // Not at once: a row of requests that get their responses at once would be a recursion.
+            // Deferred, because pipelined requests that are all answered immediately would otherwise recurse.
             self.channel.eventLoop.assumeIsolated().execute { self.responseHasLeft() }
         }
     }
@@ -188,13 +194,17 @@ final class RequestReader: ChannelInboundHandler {
         guard phase == .responding, let keepAlive = limits.keepAlive else { return }
         server.responded?()
         if staysOpen, !server.isDraining {
-            (phase, deadline, head, headBytes) = (.idle, .now() + keepAlive, nil, 0)
+            phase = .idle
+            deadline = .now() + keepAlive
+            head = nil
+            headBytes = 0
             let parts = early
             early = []
             parts.forEach(take)
         } else {
             // The caller may still send its body. A full close would reset the connection, and lose the response.
-            (phase, deadline) = (.ending, .now() + limits.timeout)
+            phase = .ending
+            deadline = .now() + limits.timeout
             channel.close(mode: .output, promise: nil)
         }
         intake?.resume()

@@ -21,7 +21,7 @@ package final class TLSHandler: ChannelDuplexHandler {
     private let isServer: Bool
     private let report: (Result<PeerIdentity, TLSError>) -> Void
     private var queue = PlaintextQueue()
-    /// Of the writes in `queue`.
+    /// The promise of the writes in `queue`.
     private var promise: EventLoopPromise<Void>?
 
     /// - Parameters:
@@ -46,7 +46,8 @@ package final class TLSHandler: ChannelDuplexHandler {
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) { receive(unwrapInboundIn(data), context) }
 
     private func receive(_ bytes: ByteBuffer, _ context: ChannelHandlerContext) {
-        var (reply, plaintext) = (ByteBuffer(), ByteBuffer())
+        var reply = ByteBuffer()
+        var plaintext = ByteBuffer()
         var peer: PeerIdentity?
         let wasHandshaking = session.state == .handshaking
         let failure: TLSError? = bytes.withUnsafeReadableBytes { bytes in

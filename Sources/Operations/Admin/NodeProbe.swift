@@ -15,7 +15,8 @@ package struct NodeProbe: Sendable {
     private let holder: String
 
     package init(_ workspace: Workspace, as holder: String = "operator") throws {
-        (certificates, self.holder) = (workspace.certificates, holder)
+        certificates = workspace.certificates
+        self.holder = holder
         cluster = try workspace.topology().cluster
         credentials = try Access.identity(holder, workspace).credentials
     }
@@ -40,7 +41,7 @@ package struct NodeProbe: Sendable {
         }
     }
 
-    /// For many requests: they share one connection.
+    /// Sends a request to a node. Repeated calls share one connection.
     package func call<R: Request>(_ request: R, to node: TopologyNode) async -> Result<R.Reply, Failure> {
         let endpoint = certificates.endpoint(node.address, node.port, node: node.id, of: cluster, as: holder)
         do {

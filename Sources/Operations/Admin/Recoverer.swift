@@ -7,7 +7,7 @@ import SuanpanSettlement
 import SuanpanWire
 import SuanpanWorkspace
 
-/// Drives a `Recovery` with the nodes and the central bank of a workspace. The nodes may run on any machine.
+/// Drives a disaster recovery with the nodes and the central bank of a workspace. The nodes may run on any machine.
 package struct Recoverer: Sendable {
     private let admin: Admin
     private var workspace: Workspace { admin.workspace }
@@ -15,7 +15,7 @@ package struct Recoverer: Sendable {
     package var lost: [NodeID] = []
     /// Whether an epoch begins also if every shard has a leader.
     package var isForced = false
-    /// The directory of a backup. A lost shard goes on from there if the nodes have less.
+    /// The directory of a backup. A lost shard is restored from it if the nodes have less of the shard's log.
     package var backup: String?
     /// Whether all disks must be empty, or from an interrupted restore.
     package var needsEmptyDisks = false
@@ -27,8 +27,9 @@ package struct Recoverer: Sendable {
 
     /// - Parameter confirm: gets the plan before anything is changed. It throws an error to stop there.
     /// - Returns: what was done; `nil` = nothing was lost.
-    package func run(confirm: (Recovery.Plan) async throws -> Void) async throws -> Recovery.Plan? {
-        let (probe, known) = (try NodeProbe(workspace), try workspace.topology())
+    package func run(confirm: (DisasterRecovery.Plan) async throws -> Void) async throws -> DisasterRecovery.Plan? {
+        let probe = try NodeProbe(workspace)
+        let known = try workspace.topology()
         let state = try workspace.state()
         let files = backup.map(BackupDirectory.init)
         if let backup { progress("verifying the backup in \(backup)") }
@@ -44,7 +45,7 @@ package struct Recoverer: Sendable {
             content.map.topology.nodes = content.map.topology.nodes.map { known.node($0.id) ?? $0 }
             return content
         }
-        var recovery = Recovery(
+        var recovery = DisasterRecovery(
             nodes: known.nodes, lost: running == nil ? lost : gone, backup: saved, isForced: isForced,
             recorded: try workspace.centralBank().epoch, number: .random(in: 1 ... .max), now: Clocks.monotonic())
         var deadline: ContinuousClock.Instant?
@@ -109,7 +110,7 @@ package struct Recoverer: Sendable {
     }
 
     /// Says what the plan's table does not show.
-    private func warn(of plan: Recovery.Plan) async {
+    private func warn(of plan: DisasterRecovery.Plan) async {
         let nodes = (try? await admin.reports()) ?? []
         for source in plan.sources where !source.needsBackup {
             let node = nodes.first { $0.node == source.node.rawValue }
@@ -135,7 +136,7 @@ package struct Recoverer: Sendable {
     }
 
     /// - Parameter stopped: the stopped nodes of this machine whose data is still there.
-    private func text(of refusal: Recovery.Refusal, stopped: [NodeID]) -> String {
+    private func text(of refusal: DisasterRecovery.Refusal, stopped: [NodeID]) -> String {
         let reason: String
         switch refusal {
         case .silent(let nodes) where admin.processes == nil:

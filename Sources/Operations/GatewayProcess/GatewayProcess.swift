@@ -17,7 +17,7 @@ package struct GatewayProcess: Sendable {
     private let workspace: Workspace
     private let number: Int
     private let host, adminHost: String
-    /// By default, the ports that the cluster has reserved for this gateway.
+    /// The HTTPS and admin ports. By default, the ports that the cluster has reserved for this gateway.
     package var port, adminPort: Int?
     /// Overrides the store of `gateway.yaml`.
     package var store: String?
@@ -76,7 +76,8 @@ package struct GatewayProcess: Sendable {
         _ = try Access.identity(Certificates.gatewayServer, workspace)
         let lock = try await GatewayLock(workspace, number: number)
         let ports = try ports()
-        let (location, inbox) = (store ?? file.store ?? workspace.messageDirectory, workspace.inbox(ofGateway: number))
+        let location = store ?? file.store ?? workspace.messageDirectory
+        let inbox = workspace.inbox(ofGateway: number)
         let exchange = file.exchange.map {
             let rates = RateFile(path: workspace.path($0.rates)) { log.write(.ratesKept, ["error": "\($0)"]) }
             return ExchangeSettings(participants: $0.participants, rates: rates, file: workspace.path($0.file))
@@ -106,7 +107,7 @@ package struct GatewayProcess: Sendable {
         }
     }
 
-    /// Throws an error if one of them is in use.
+    /// The gateway's ports. Throws if one of them is in use.
     private func ports() throws -> (https: Int, admin: Int) {
         let kept =
             try port == nil && workspace.hasCluster ? workspace.state().gateways.dropFirst(number - 1).first : nil

@@ -9,14 +9,14 @@ package struct OutcomeBatch: Sendable {
     package private(set) var count = 0
     /// The earliest ledger time.
     package private(set) var oldest: WallTime?
-    /// Where the feed goes on after them.
+    /// The position at which the feed continues after the outcomes of this batch.
     package var cursor: FeedCursor
     /// The feed has reported that outcomes may be missing, up to this window.
     package var expiredThrough: WindowID?
 
     package init(cursor: FeedCursor) { self.cursor = cursor }
 
-    package mutating func append(_ lines: [FeedLine]) {
+    package mutating func append(_ lines: [PaymentNotification]) {
         var rest = lines[...]
         while let first = rest.first?.decision {
             let run = rest.prefix { $0.decision.window == first.window }

@@ -43,7 +43,8 @@ package struct CardRow: Hashable, Sendable {
     ///
     /// - Parameter payment: the row of the 0200, which is this one unless it is a refund.
     func message(_ kind: CardMessage.Kind, payment: CardRow) -> CardMessage {
-        let (paid, acquirer) = (payment.record, payment.record.id.instructing.rawValue)
+        let paid = payment.record
+        let acquirer = payment.record.id.instructing.rawValue
         var message = CardMessage(kind)
         message[.processingCode] = kind == .refund ? "200000" : "000000"
         message[.transmitted] = time.cardText
@@ -81,9 +82,9 @@ package protocol CardBook: AnyObject {
     /// The row with the highest reference.
     func newest() throws -> CardRow?
     func put(_ row: CardRow) throws
-    /// Rows that are open, reversing or refunding. Those that have been due for longest come first.
+    /// Rows that are open, reversing or refunding. The rows that have been due for longest come first.
     func rows(dueAt now: MonotonicTime, limit: Int) throws -> [CardRow]
-    /// Makes all these rows due.
+    /// Makes every row due that is open, reversing or refunding.
     func makeDue() throws
     /// The sum of `CardRow.spent`.
     func spent(by card: UInt64, on days: ClosedRange<BusinessDay>) throws -> UInt64

@@ -11,7 +11,7 @@ import SuanpanWire
 import Synchronization
 
 extension Gateway {
-    /// So many rows are under way at once. Other callers get their turns between them.
+    /// The number of rows that are submitted at once. Other callers get their turns between two portions.
     private static let portion = 500
 
     private struct BatchSummary: Encodable {
@@ -20,7 +20,8 @@ extension Gateway {
             let amount: String
 
             init(_ views: [PaymentView]) {
-                (count, amount) = (views.count, String(views.reduce(0) { $0 + $1.record.amount }))
+                count = views.count
+                amount = String(views.reduce(0) { $0 + $1.record.amount })
             }
         }
 
@@ -28,12 +29,14 @@ extension Gateway {
         let all, accepted, rejected, open: Total
         let warnings: [Problem.Field]
         var file, rejectedFile: String?
-        /// Only in a preview.
+        /// The rows as payments. Only a preview has them.
         var rows: [PaymentView]?
         var needsTotal: Bool?
 
         init(_ batch: Batch, _ views: [PaymentView], warnings: [FileError]) {
-            (currency, all, open) = (batch.currency.letters, Total(views), Total(views.filter { !$0.isFinal }))
+            currency = batch.currency.letters
+            all = Total(views)
+            open = Total(views.filter { !$0.isFinal })
             accepted = Total(views.filter { $0.status == .accepted })
             rejected = Total(views.filter { $0.status == .rejected })
             self.warnings = warnings.map(Problem.Field.init)
@@ -46,7 +49,8 @@ extension Gateway {
         let isPreview = try call.choice("preview", of: ["false", "true"]) == "true"
         let format = try call.choice("format", of: ["csv", "rejected", "json"])
         let confirmed = try call.number("confirm", in: 0...Batch.maximumRows) ?? 0
-        let (wait, parties) = (try call.wait(), call.parties)
+        let wait = try call.wait()
+        let parties = call.parties
         try uploading.withLock {
             guard $0.isDisjoint(with: parties) else {
                 throw Problem(.tooManyRequests, "another batch of yours is running: upload this one after it")
@@ -96,8 +100,10 @@ extension Gateway {
         // Rows are paid. So nothing may throw now, not even in a task that the gateway's stop has cancelled.
         var summary = BatchSummary(batch, views, warnings: review.repeats)
         let status: HTTPResponseStatus = summary.open.count == 0 ? .ok : .accepted
-        let (file, rejected) = (batch.file(of: views, problems: problems), batch.rejectedFile(of: views))
-        (summary.file, summary.rejectedFile) = (file, rejected)
+        let file = batch.file(of: views, problems: problems)
+        let rejected = batch.rejectedFile(of: views)
+        summary.file = file
+        summary.rejectedFile = rejected
         if format == "json" { return HTTPResponse(json: summary, status: status) }
         return HTTPResponse(format == "csv" ? file : rejected, type: "text/csv; charset=utf-8", status: status)
     }
@@ -171,7 +177,7 @@ extension Gateway {
             for part in unsettled.parts(of: 100) {
                 for (key, bytes) in zip(part, try await messages.get(Array(part))) {
                     guard let whole = bytes.flatMap({ try? Message(json: $0) }) else { continue }
-                    // The review needs no more, and whole messages would take much memory.
+                    // The review needs only these fields, and keeping the full messages would take much memory.
                     let payee = Party(participant: whole.creditor?.participant, account: whole.creditor?.account)
                     let message = Message(id: whole.id, amount: whole.amount, currency: whole.currency, creditor: payee)
                     traces[key.id]?.messages.append(message)

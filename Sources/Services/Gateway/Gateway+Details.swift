@@ -9,7 +9,7 @@ import SuanpanWire
 /// What a payment's description needs besides its record and its message.
 extension Gateway {
     /// The lines of a member, with all that events and statements show.
-    func described(_ lines: [FeedLine], for party: ParticipantID) async throws -> [PaymentView] {
+    func described(_ lines: [PaymentNotification], for party: ParticipantID) async throws -> [PaymentView] {
         try await described(views(of: lines), for: party)
     }
 
@@ -28,7 +28,8 @@ extension Gateway {
         }
     }
 
-    /// The same for a reply. Its outcome counts most, so it does not fail with a store.
+    /// Adds the details to the payment of a reply. If a store fails, returns the payment without them, because the
+    /// caller needs the outcome most.
     func described(_ view: PaymentView, for party: ParticipantID) async -> PaymentView {
         guard view.record.kind == .refund || view.status == .rejected else { return view }
         return (try? await described([view], for: party)[0]) ?? view
@@ -47,7 +48,7 @@ extension Gateway {
         Outcome.declineReasons.contains(outcome) ? Array("decline \(id) \(outcome.rawValue)".utf8) : nil
     }
 
-    /// Those of these payments that are accepted, as far as the inbox or the cluster has them.
+    /// The accepted payments among `ids`, as far as the inbox or the cluster has them.
     private func payments(_ ids: Set<TransactionID>, of party: ParticipantID) async throws -> [TransactionID:
         PaymentView]
     {
@@ -57,7 +58,7 @@ extension Gateway {
         let missing = ids.subtracting(lines.map(\.payment.id)).map { FetchRequest($0) }
         if !missing.isEmpty, let client = members[party]?.client {
             for case .success(let reply) in await client.send(all: missing) {
-                if let record = reply.payment { lines.append(FeedLine(reply.decision, record)) }
+                if let record = reply.payment { lines.append(PaymentNotification(reply.decision, record)) }
             }
         }
         return Dictionary(try await views(of: lines).map { ($0.record.id, $0) }) { first, _ in first }

@@ -11,9 +11,9 @@ package struct Event: Sendable, Encodable {
     package enum Kind: String, Sendable, Encodable {
         /// The participant must approve or decline.
         case authorisationRequest
-        /// Its funds are reserved until the creditor responds.
+        /// The participant's funds are reserved until the creditor responds.
         case reservation
-        /// It has paid, or was paid. Only these two are in statements.
+        /// The participant has paid, or was paid. Only these two kinds appear in statements.
         case debit, credit
         /// A payment between two others, which it has instructed, is accepted.
         case confirmation
@@ -29,7 +29,7 @@ package struct Event: Sendable, Encodable {
     /// What the lost event was.
     private(set) var was: Kind?
     package private(set) var payment: PaymentView
-    /// The same in ISO 20022 messages, by their names.
+    /// The event as ISO 20022 messages, keyed by message name.
     private var iso20022: [String: String]?
 
     /// `nil` for a note or a claim, and for a request that the gateway declines because its message is missing.
@@ -69,7 +69,8 @@ package struct Event: Sendable, Encodable {
     /// The event that takes this one back.
     package var lost: Event {
         var event = self
-        (event.type, event.was) = (.lost, type)
+        event.type = .lost
+        event.was = type
         event.payment.decision = nil
         return event
     }
@@ -78,13 +79,14 @@ package struct Event: Sendable, Encodable {
 extension Gateway {
     /// A page ends early when it has so many bytes. Other members choose how large their messages are.
     private static let pageBytes = 8 << 20
-    /// So many events are read and described in one step.
+    /// The number of events that are read and described in one step.
     static let eventsOfStep = 50
 
     /// `GET /v1/events`
     func events(_ call: Call) async throws -> HTTPResponse {
         let participant = try call.participant(call.query("participant"))
-        let (wait, last) = (try call.wait(default: 0), try call.number("last", in: 0...1_000))
+        let wait = try call.wait(default: 0)
+        let last = try call.number("last", in: 0...1_000)
         let format = try call.choice("format", of: ["json", "iso20022"])
         var cursor: EventCursor?
         if let text = call.query("after") {
@@ -155,7 +157,9 @@ extension Gateway {
     }
 
     /// - Parameter agents: with them, each event has its ISO 20022 messages too.
-    private func encoded(_ lines: [FeedLine], for party: ParticipantID, _ agents: AgentDirectory?, areLost: Bool)
+    private func encoded(
+        _ lines: [PaymentNotification], for party: ParticipantID, _ agents: AgentDirectory?, areLost: Bool
+    )
         async throws -> [[UInt8]]
     {
         let calendar = reader.topology.calendar

@@ -7,7 +7,8 @@ import SuanpanProducts
 extension Gateway {
     /// `PUT /v1/payments/{id}`
     func pay(_ call: Call) async throws -> HTTPResponse {
-        let (id, wait) = (try call.id(), try call.wait())
+        let id = try call.id()
+        let wait = try call.wait()
         let client = try call.member(id.transaction.instructing).client
         let order = try call.body(PaymentOrder.self)
         let submission =
@@ -18,14 +19,16 @@ extension Gateway {
 
     /// `PUT /v1/agreements/{id}`
     func sign(_ call: Call) async throws -> HTTPResponse {
-        let (id, wait) = (try call.id(), try call.wait())
+        let id = try call.id()
+        let wait = try call.wait()
         let client = try call.member(id.transaction.instructing).client
         return try await respond(to: call.body(AgreementOrder.self).submission(id, key: key), with: client, wait: wait)
     }
 
     /// `PUT /v1/refunds/{id}`
     func refund(_ call: Call) async throws -> HTTPResponse {
-        let (id, wait) = (try call.id(), try call.wait())
+        let id = try call.id()
+        let wait = try call.wait()
         let payee = id.transaction.instructing
         let client = try call.member(payee).client
         guard id.transaction.debtor == payee else {
@@ -47,7 +50,7 @@ extension Gateway {
         return try await respond(to: submission, with: client, wait: wait)
     }
 
-    /// The record of a payment that is to be refunded; `nil` = neither cluster nor inbox has its whole day.
+    /// The record of a payment that is to be refunded; `nil` = neither cluster nor inbox has all payments of its day.
     ///
     /// - Throws: `notFound` unless it has paid this participant.
     private func original(_ id: PaymentID, paidTo payee: ParticipantID, with client: SuanpanClient) async throws
@@ -72,7 +75,7 @@ extension Gateway {
     }
 
     /// The final outcome of a payment, if the inbox of this party has it.
-    func finalLine(of id: TransactionID, for party: ParticipantID) async throws -> FeedLine? {
+    func finalLine(of id: TransactionID, for party: ParticipantID) async throws -> PaymentNotification? {
         try await inbox.lines(of: party, sequences: [id.sequence]).first { $0.payment.id == id && $0.decision.isFinal }
     }
 
@@ -109,7 +112,8 @@ extension Gateway {
 
     /// `PUT /v1/payments/{id}/authorisation`
     func authorise(_ call: Call) async throws -> HTTPResponse {
-        let (response, wait) = (try call.body(AuthorisationResponse.self), try call.wait())
+        let response = try call.body(AuthorisationResponse.self)
+        let wait = try call.wait()
         return try await HTTPResponse(respond(response, to: payment(of: call), of: call, wait: wait))
     }
 
@@ -137,8 +141,10 @@ extension Gateway {
 
     /// `PUT /v1/payments/{id}/cancellation`
     func cancel(_ call: Call) async throws -> HTTPResponse {
-        let (id, wait) = (try call.id(), try call.wait())
-        let (sender, debtor) = (id.transaction.instructing, id.transaction.debtor)
+        let id = try call.id()
+        let wait = try call.wait()
+        let sender = id.transaction.instructing
+        let debtor = id.transaction.debtor
         if call.parties.contains(sender) {
             return try await HTTPResponse(void(id, with: call.member(sender).client, wait: wait))
         }
@@ -152,7 +158,7 @@ extension Gateway {
         return HTTPResponse(PaymentView(payment.record, decision, message: payment.message, id: id))
     }
 
-    /// It needs no store, so a sender can always end its doubt.
+    /// Voids a payment. This works without the message store, so a sender can always resolve a payment in doubt.
     private func void(_ id: PaymentID, with client: SuanpanClient, wait: Duration) async throws -> PaymentView {
         let record = Instruction.queryOrVoid(id.transaction)
         let decision = try await end(with: record, by: client, within: wait)
@@ -163,7 +169,7 @@ extension Gateway {
         guard let first = try? await client.payment(id.transaction)?.instruction else {
             return PaymentView(record, nil, message: nil, id: id)
         }
-        let message = try? await views(of: [FeedLine(decision, first)])[0].message
+        let message = try? await views(of: [PaymentNotification(decision, first)])[0].message
         guard id.names(first, message: message) else { throw Problem.collision }
         return PaymentView(first, decision, message: message, id: id)
     }

@@ -9,7 +9,8 @@ import SuanpanText
 extension Gateway {
     /// `POST /v1/statements/{participant}/{window}/reconciliation`
     func reconcile(_ call: Call) async throws -> HTTPResponse {
-        let (participant, window) = (try call.participant(call.parameters[0]), try call.window())
+        let participant = try call.participant(call.parameters[0])
+        let window = try call.window()
         let isPartial = try call.choice("partial", of: ["false", "true"]) == "true"
         let statement = try await statement(of: participant, window: window)
         do {
@@ -50,7 +51,8 @@ private struct Differences: Encodable {
         let ownAmount, bookedAmount: String?
     }
 
-    /// Of the statement, and of the list without its rejected rows and those of other windows.
+    /// The number of payments in the statement, and in the participant's own list. `listed` leaves out rejected rows
+    /// and rows of other windows.
     let payments, listed: Int
     let differences: Int
     static let shown = 1_000

@@ -26,7 +26,7 @@ struct BookedLines: Sendable {
         var payments: SettlementRow
         /// Deposits are its credits, and withdrawals its debits.
         var cash: SettlementRow
-        /// Of the first and the last line.
+        /// The times of the first and the last line.
         var times: ClosedRange<WallTime>?
     }
 
@@ -34,8 +34,8 @@ struct BookedLines: Sendable {
     private let window: WindowID
     private let expected: Sums?
     /// The shards that may have more lines.
-    private var shards: [(id: ShardID, page: ArraySlice<FeedLine>, last: FeedLine?)]
-    /// Of the lines so far.
+    private var shards: [(id: ShardID, page: ArraySlice<PaymentNotification>, last: PaymentNotification?)]
+    /// The sums of the lines read so far.
     private(set) var sums: Sums
 
     /// - Parameter expected: the sums of an earlier pass. The last call of `next` throws if they have changed since.
@@ -49,8 +49,8 @@ struct BookedLines: Sendable {
     }
 
     /// The next lines; `nil` after the last one.
-    mutating func next() async throws -> [FeedLine]? {
-        var lines: [FeedLine] = []
+    mutating func next() async throws -> [PaymentNotification]? {
+        var lines: [PaymentNotification] = []
         while lines.count < Gateway.eventsOfStep {
             while let at = shards.firstIndex(where: \.page.isEmpty) {
                 try Task.checkCancellation()
@@ -71,8 +71,9 @@ struct BookedLines: Sendable {
     }
 
     /// Adds a line to the sums, and returns whether it moves the participant's funds.
-    private mutating func book(_ line: FeedLine) -> Bool {
-        let (record, participant) = (line.payment, sums.payments.participant)
+    private mutating func book(_ line: PaymentNotification) -> Bool {
+        let record = line.payment
+        let participant = sums.payments.participant
         guard line.decision.outcome == .accepted, record.amount > 0,
             record.id.debtor == participant || record.creditor == participant
         else { return false }

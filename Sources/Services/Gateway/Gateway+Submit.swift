@@ -14,8 +14,11 @@ extension Gateway {
     ///
     /// - Returns: one result for each submission. A problem says that this call has not sent or changed anything.
     func submit(_ submissions: [Submission], wait: Duration) async -> [Result<PaymentView, Problem>] {
-        let (end, days, members) = (ContinuousClock.now + wait, messageDays, members)
-        // Without a message there is no record. So these results stay for days of which the store takes none.
+        let end = ContinuousClock.now + wait
+        let days = messageDays
+        let members = members
+        // A record is sent only after its message is stored. So these default results remain for payments of days for
+        // which the store takes no messages.
         var results: [Result<PaymentView, Problem>] = submissions.map {
             ($0.record.id.day < days.lowerBound ? .dayExpired : $0.objection).map { .failure($0) }
                 ?? .success(PaymentView($0, .dayNotOpen))
@@ -118,14 +121,14 @@ extension Gateway {
     /// The record that has the id, if it is a try of the same request, or the cancellation of the id.
     ///
     /// - Throws: `idConflict` or `referenceCollision` if it is another payment; the objection if there is none.
-    private func earlierTry(of submission: Submission, with client: SuanpanClient) async throws -> FeedLine {
+    private func earlierTry(of submission: Submission, with client: SuanpanClient) async throws -> PaymentNotification {
         guard let status = try await client.payment(submission.record.id), let record = status.instruction else {
             if let objection = submission.objection { throw objection }
             throw ClientError.outcomeUnknown(.noReply("a record with this id cannot be read"))
         }
-        if record.kind == .queryOrVoid { return FeedLine(status.decision, submission.record) }
-        if submission.isRetry(of: record) { return FeedLine(status.decision, record) }
-        let other = try await views(of: [FeedLine(status.decision, record)])[0]
+        if record.kind == .queryOrVoid { return PaymentNotification(status.decision, submission.record) }
+        if submission.isRetry(of: record) { return PaymentNotification(status.decision, record) }
+        let other = try await views(of: [PaymentNotification(status.decision, record)])[0]
         guard submission.id.names(record, message: other.message) else { throw Problem.collision }
         throw Problem(
             .idConflict, "another payment has this id, and it is \(other.status): look at it before you pay again",

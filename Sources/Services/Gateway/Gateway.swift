@@ -12,7 +12,7 @@ import Synchronization
 
 /// A participant for which the gateway acts.
 package struct Member: Sendable {
-    /// Its certificate names the participant.
+    /// The client that acts for the member. Its certificate names the participant.
     package let client: SuanpanClient
     /// Whether the gateway responds to the participant's authorisation requests.
     package let standsIn: Bool
@@ -32,7 +32,9 @@ package struct ExchangeSettings: Sendable {
     let file: String
 
     package init(participants: [ParticipantID], rates: RateFile, file: String) {
-        (self.participants, self.rates, self.file) = (participants, rates, file)
+        self.participants = participants
+        self.rates = rates
+        self.file = file
     }
 }
 
@@ -46,7 +48,7 @@ package struct ExchangeSettings: Sendable {
 /// Id and record are a pure function of the request, so any gateway takes any retry. Nodes see only the gateway's
 /// certificate. So each route repeats the node's checks for its caller (see ``Call``).
 package final class Gateway: Sendable {
-    /// For what every certificate may read.
+    /// The client for queries that every certificate may make.
     let reader: SuanpanClient
     let key: AccountKey
     let messages: MessageStore
@@ -56,7 +58,7 @@ package final class Gateway: Sendable {
     /// The members whose stand-in the ledger has confirmed.
     let protected = Mutex<Set<ParticipantID>>([])
     let eventPages = Turns()
-    /// Those of the ISO 20022 messages that are in progress. A short message can have a thousand.
+    /// Limits the transactions in the ISO 20022 messages in progress. Even a short message can have a thousand.
     let transactions = Mutex(Quota("transactions", (each: 4_096, all: 32_768)))
     /// The participants of the callers whose batches are running.
     let uploading = Mutex<Set<ParticipantID>>([])
@@ -103,7 +105,7 @@ package final class Gateway: Sendable {
     }
 
     /// Adds their messages to the lines. A message that does not fit its record counts as missing.
-    func views(of lines: [FeedLine]) async throws -> [PaymentView] {
+    func views(of lines: [PaymentNotification]) async throws -> [PaymentView] {
         let providers = exchange?.participants ?? []
         let keys = lines.map(\.payment).compactMap { record in
             record.messageDigest.map {
@@ -111,7 +113,8 @@ package final class Gateway: Sendable {
             }
         }
         var rows = keys.isEmpty ? [] : try await messages.get(keys)[...]
-        var (views, shops) = ([PaymentView](), [MerchantID: Merchant]())
+        var views = [PaymentView]()
+        var shops = [MerchantID: Merchant]()
         for line in lines {
             let bytes = line.payment.messageDigest == nil ? nil : rows.removeFirst()
             var message = bytes.flatMap { Message(bytes: $0, of: line.payment, key: key, providers: providers) }
@@ -137,7 +140,7 @@ package final class Gateway: Sendable {
                 continue
             }
             guard parties.contains(where: PaymentView(record, status.decision, message: nil).isVisible) else { break }
-            let message = try await views(of: [FeedLine(status.decision, record)])[0].message
+            let message = try await views(of: [PaymentNotification(status.decision, record)])[0].message
             guard id.names(record, message: message) else { break }
             return PaymentView(record, status.decision, message: message, id: id)
         }

@@ -96,7 +96,7 @@ final class MemberFeed: Sendable {
     }
 
     /// Declines requests whose message is missing, and stands in. Every gateway does: responses are idempotent.
-    private func respond(to lines: [FeedLine]) {
+    private func respond(to lines: [PaymentNotification]) {
         let requests = lines.filter {
             $0.decision.outcome == .reserved && participants.contains($0.payment.authoriser ?? .none)
         }
@@ -172,7 +172,10 @@ final class MemberFeed: Sendable {
             if goal.map(\.epoch) != reached.epochs {
                 goal = []
             } else if zip(reached.oldest, goal.map(\.next)).allSatisfy(>=) {
-                state.withLock { ($0.currentAt, $0.errors["inbox"]) = (goal.map(\.heardAt).min() ?? .now, nil) }
+                state.withLock {
+                    $0.currentAt = goal.map(\.heardAt).min() ?? .now
+                    $0.errors["inbox"] = nil
+                }
                 goal = []
             }
             try await Task.sleep(for: .milliseconds(250))

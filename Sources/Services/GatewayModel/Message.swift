@@ -67,7 +67,7 @@ package struct Message: Hashable, Sendable {
     package static let maximumBytes = 16 << 10
 
     package var id: PaymentID
-    /// In minor units. With the amount and the currency, a message cannot pass for that of a smaller payment.
+    /// In minor units. With the amount and the currency, a message cannot pass for the message of a smaller payment.
     package var amount: UInt64
     package var currency: CurrencyCode
     package var debtor: Party?
@@ -121,8 +121,11 @@ package struct Message: Hashable, Sendable {
                 let currency = CurrencyCode(number: record.currency)
             else { return nil }
             // The provider pays this leg, so the payer's account and the price are not its facts.
-            (message.id, message.amount, message.currency) = (PaymentID(record.id), record.amount, currency)
-            (message.debtor, message.iso20022) = (Party(name: message.debtor?.name), nil)
+            message.id = PaymentID(record.id)
+            message.amount = record.amount
+            message.currency = currency
+            message.debtor = Party(name: message.debtor?.name)
+            message.iso20022 = nil
         }
         // The legs of an exchange have other fields in place of merchant and reference.
         let delivered = source == nil ? record.order?.amount : record.amount

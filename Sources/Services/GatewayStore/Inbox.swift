@@ -18,25 +18,31 @@ package final class Inbox: Sendable {
         let epoch: Epoch
         let since: Ordinal
         let until: Ordinal
-        let lines: [FeedLine]
+        let lines: [PaymentNotification]
         /// Lines with ids up to this business day may be missing; `nil` = none are.
         let gapsThrough: BusinessDay?
         var mayHaveGaps: Bool { gapsThrough != nil }
 
         package init(
-            for participants: Set<ParticipantID>, shard: ShardID, ordinals: Range<Ordinal>, lines: [FeedLine],
+            for participants: Set<ParticipantID>, shard: ShardID, ordinals: Range<Ordinal>,
+            lines: [PaymentNotification],
             gapsThrough: BusinessDay?, epoch: Epoch = .zero
         ) {
-            (self.participants, self.shard, self.lines, self.gapsThrough) = (participants, shard, lines, gapsThrough)
-            (self.epoch, since, until) = (epoch, ordinals.lowerBound, ordinals.upperBound)
+            self.participants = participants
+            self.shard = shard
+            self.lines = lines
+            self.gapsThrough = gapsThrough
+            self.epoch = epoch
+            since = ordinals.lowerBound
+            until = ordinals.upperBound
         }
     }
 
     package struct Page: Sendable {
         /// Each shard's are in the order of its log. Shards are merged by time.
-        package var lines: [FeedLine] = []
+        package var lines: [PaymentNotification] = []
         /// Events before the cursor that their shard has lost, each shard's newest first. Then there are no lines.
-        package var lost: [FeedLine] = []
+        package var lost: [PaymentNotification] = []
         package let next: EventCursor
         /// Events after the cursor may be missing, or the inbox cannot name the lost ones before it. Then there are no
         /// lines, and `next` continues with what is kept.
@@ -47,15 +53,15 @@ package final class Inbox: Sendable {
 
     /// Where the subscriptions for some participants must begin, with an ordinal for each shard.
     package struct Coverage: Sendable {
-        /// Of the participant that is furthest behind, and furthest ahead.
+        /// The ordinals of the participant that is furthest behind (`oldest`), and furthest ahead (`newest`).
         package let oldest: [Ordinal]
         package let newest: [Ordinal]
         /// The oldest of any participant. The ordinals count only once all have entered the shard's epoch.
         package let epochs: [Epoch]
-        /// Those that are behind `newest`.
+        /// The participants that are behind `newest`.
         package let behind: Set<ParticipantID>
         package let hasGaps: Bool
-        /// It changes whenever the inbox may have lost batches.
+        /// A counter that changes whenever the inbox may have lost batches.
         package let generation: Int
     }
 
@@ -113,7 +119,10 @@ package final class Inbox: Sendable {
 
     @Sendable private func write(to holder: Holder) {
         let batches = shared.withLock { shared in
-            defer { (shared.waiting, shared.waitingLines) = ([], 0) }
+            defer {
+                shared.waiting = []
+                shared.waitingLines = 0
+            }
             return shared.waiting
         }
         if let concerned = try? use(holder, { try $0.add(batches) }) { wake(concerned) }
@@ -171,7 +180,8 @@ package final class Inbox: Sendable {
             timer.cancel()
             shared.withLock { $0.polls[participant]?[number] = nil }
         }
-        var (wakeUps, mayWait) = (news.makeAsyncIterator(), wait > .zero)
+        var wakeUps = news.makeAsyncIterator()
+        var mayWait = wait > .zero
         while true {
             let page = try await run { try $0.page(of: participant, after: cursor, limit: limit) }
             if let (shard, old) = page.needsFork {
@@ -190,9 +200,9 @@ package final class Inbox: Sendable {
     }
 
     /// The participant's events of any day and debtor that have one of these sequences.
-    package func lines(of participant: ParticipantID, sequences: [UInt64]) async throws -> [FeedLine] {
+    package func lines(of participant: ParticipantID, sequences: [UInt64]) async throws -> [PaymentNotification] {
         let statement = "SELECT line FROM events INDEXED BY sequences WHERE participant = $1 AND sequence = $2"
-        var lines: [FeedLine] = []
+        var lines: [PaymentNotification] = []
         for part in Set(sequences).filter({ $0 <= TransactionID.maximumSequence }).sorted().parts(of: 100) {
             lines += try await run { file in
                 try part.flatMap { try file.database.run(statement, Value(participant.rawValue), Value($0)) }
@@ -207,7 +217,7 @@ package final class Inbox: Sendable {
     /// - Parameter debtor: `nil` = any.
     package func lines(
         of participant: ParticipantID, alias: UInt32, days: ClosedRange<BusinessDay>, debtor: ParticipantID?, limit: Int
-    ) async throws -> [FeedLine] {
+    ) async throws -> [PaymentNotification] {
         let statement = """
             SELECT line FROM events INDEXED BY aliases WHERE participant = $1 AND \(InboxFile.hasAlias)
             AND \(InboxFile.alias) = $2 AND \(InboxFile.day) = $3 AND \(InboxFile.debtor) BETWEEN $4 AND $5 LIMIT $6
@@ -226,8 +236,8 @@ package final class Inbox: Sendable {
     }
 
     /// Up to 500 of the participant's events in one window and shard, in the order of the log.
-    package func lines(of participant: ParticipantID, in window: WindowID, shard: ShardID, after: FeedLine?)
-        async throws -> [FeedLine]
+    package func lines(of participant: ParticipantID, in window: WindowID, shard: ShardID, after: PaymentNotification?)
+        async throws -> [PaymentNotification]
     {
         try await run { file in
             try file.database.run(
@@ -316,6 +326,9 @@ package final class Inbox: Sendable {
 
     private func close(_ holder: Holder, after error: any Error) {
         holder.file = nil
-        shared.withLock { ($0.generation, $0.error) = ($0.generation + 1, error) }
+        shared.withLock {
+            $0.generation = $0.generation + 1
+            $0.error = error
+        }
     }
 }

@@ -7,11 +7,11 @@ import SuanpanWire
 final class InboxFile {
     /// How much the file has of one participant's events in one shard.
     struct Progress {
-        /// It has followed the shard up to this ordinal.
+        /// The inbox has followed the shard up to this ordinal.
         var next: UInt64 = 0
         /// Events below this ordinal may be missing.
         var gap: UInt64 = 0
-        /// That of both ordinals. The file has it in `next`.
+        /// The epoch of `next` and `gap`. The file stores it within the column `next`.
         var epoch = Epoch.zero
     }
 
@@ -19,7 +19,7 @@ final class InboxFile {
     private static let setUp = [
         // `progress` is also in memory, so no second process may use the file.
         "PRAGMA locking_mode = EXCLUSIVE", "PRAGMA journal_mode = WAL",
-        // A power cut may lose the last transactions, but only whole ones.
+        // A power cut may lose the last transactions, but never leaves one half applied.
         "PRAGMA synchronous = NORMAL", "PRAGMA journal_size_limit = 16777216", "PRAGMA cache_size = -16384",
         "CREATE TABLE IF NOT EXISTS cluster (id)",
         """
@@ -90,7 +90,9 @@ final class InboxFile {
         var concerned: Set<ParticipantID> = []
         try database.transaction {
             for batch in batches {
-                let (at, since, until) = (Int(batch.shard.rawValue) - 1, batch.since.rawValue, batch.until.rawValue)
+                let at = Int(batch.shard.rawValue) - 1
+                let since = batch.since.rawValue
+                let until = batch.until.rawValue
                 let continued = batch.participants.filter {
                     let known = progress[at][$0] ?? Progress()
                     return known.epoch == batch.epoch && (since..<until).contains(known.next)
@@ -140,7 +142,8 @@ final class InboxFile {
 
     /// Takes a participant from an older epoch into that of the fork. Its events beyond the fork are lost.
     func enter(_ fork: Fork, from old: Epoch, for participant: ParticipantID) throws {
-        let (at, who) = (Int(fork.shard.rawValue) - 1, Value(participant.rawValue))
+        let at = Int(fork.shard.rawValue) - 1
+        let who = Value(participant.rawValue)
         let known = progress[at][participant] ?? Progress()
         guard known.epoch == old else { return }
         try database.transaction {
@@ -161,7 +164,8 @@ final class InboxFile {
                     "DELETE FROM events WHERE participant = $1 AND shard = $2 AND position >= $3", who, Value(at + 1),
                     Value(oldest.position))
             }
-            // The shard may close its last windows again, with other sums. It still has those that stay.
+            // The shard may close its last windows again with other sums, so their reports are deleted here. The shard
+            // still has the reports that remain valid.
             if topology.slots.home(of: participant) == fork.shard {
                 try database.run(
                     """
@@ -179,13 +183,14 @@ final class InboxFile {
     /// Takes a cursor into the epochs of this file. Returns the page that its caller must get first, if there is one.
     private func rewind(_ cursor: inout EventCursor, limit: Int) throws -> Inbox.Page? {
         let participant = cursor.participant
-        var lost: [FeedLine] = []
+        var lost: [PaymentNotification] = []
         for (at, known) in progress(of: participant).enumerated() where cursor.marks[at].epoch < known.epoch {
-            let (shard, old) = (ShardID(UInt16(at + 1)), cursor.marks[at].epoch)
+            let shard = ShardID(UInt16(at + 1))
+            let old = cursor.marks[at].epoch
             guard let fork = forks[shard]?[old], fork.epoch >= known.epoch else {
                 return Inbox.Page(next: cursor, needsFork: (shard, old))
             }
-            // There was one more recovery, which the file has yet to follow.
+            // There was another disaster recovery, whose epoch the file has not entered yet.
             if fork.epoch > known.epoch { continue }
             while lost.count < limit, cursor.marks[at].time > fork.time.rawValue,
                 let row = try database.run(
@@ -197,7 +202,8 @@ final class InboxFile {
                 ).first
             {
                 lost.append(try Self.line(row[0]))
-                (cursor.marks[at].position, cursor.marks[at].time) = (row[1].integer, row[2].integer)
+                cursor.marks[at].position = row[1].integer
+                cursor.marks[at].time = row[2].integer
             }
             let hasGap = cursor.marks[at].time > fork.time.rawValue
             if hasGap, !lost.isEmpty { break }
@@ -235,7 +241,7 @@ final class InboxFile {
             try events(
                 of: participant, at, after: next.marks[at].position, limit: current.contains(at) ? limit + 1 : 0)[...]
         }
-        var lines: [FeedLine] = []
+        var lines: [PaymentNotification] = []
         func time(_ at: Int) -> WallTime { shards[at].first?.line.decision.ledgerTime ?? WallTime(.max) }
         while lines.count < limit, let at = shards.indices.min(by: { time($0) < time($1) }),
             let event = shards[at].popFirst()
@@ -250,7 +256,8 @@ final class InboxFile {
     }
 
     func page(of participant: ParticipantID, last count: Int) throws -> Inbox.Page {
-        var (next, lines) = (EventCursor(of: participant, in: topology), [FeedLine]())
+        var next = EventCursor(of: participant, in: topology)
+        var lines = [PaymentNotification]()
         for (at, progress) in progress(of: participant).enumerated() {
             let newest = try events(of: participant, at, after: 0, limit: max(count, 1), order: "DESC").map(\.line)
             next.marks[at] = .init(ordinal: max(progress.next, progress.gap), epoch: progress.epoch)
@@ -263,7 +270,7 @@ final class InboxFile {
 
     private func events(
         of participant: ParticipantID, _ at: Int, after position: UInt64, limit: Int, order: String = "ASC"
-    ) throws -> [(line: FeedLine, since: UInt64, until: UInt64)] {
+    ) throws -> [(line: PaymentNotification, since: UInt64, until: UInt64)] {
         try database.run(
             """
             SELECT line, since, until FROM events WHERE participant = $1 AND shard = $2 AND position > $3
@@ -272,9 +279,9 @@ final class InboxFile {
         ).map { (try Self.line($0[0]), $0[1].integer, $0[2].integer) }
     }
 
-    static func line(_ value: Value) throws -> FeedLine {
-        guard value.bytes.count == FeedLine.size else { throw damage }
-        return value.bytes.withUnsafeBytes { $0.loadUnaligned(as: FeedLine.self) }
+    static func line(_ value: Value) throws -> PaymentNotification {
+        guard value.bytes.count == PaymentNotification.size else { throw damage }
+        return value.bytes.withUnsafeBytes { $0.loadUnaligned(as: PaymentNotification.self) }
     }
 
     /// All that have ever been followed, also former members.
@@ -282,7 +289,7 @@ final class InboxFile {
 
     /// Deletes some events and reports of earlier days. Returns whether more may be left.
     func deleteSome(of participant: ParticipantID, before day: BusinessDay) throws -> Bool {
-        func isOld(_ line: FeedLine) -> Bool { topology.calendar.day(at: line.decision.ledgerTime) < day }
+        func isOld(_ line: PaymentNotification) -> Bool { topology.calendar.day(at: line.decision.ledgerTime) < day }
         let who = Value(participant.rawValue)
         for at in progress.indices {
             guard try events(of: participant, at, after: 0, limit: 1).contains(where: { isOld($0.line) }),

@@ -50,7 +50,7 @@ package final class MessageStore: Sendable {
         let rows: [Row]
         let bindings: [Binding]
         let size: Int
-        /// The rivals of the bindings; `nil` = it still waits. Only the writer's thread uses it.
+        /// The rivals of the bindings; `nil` = the write still waits. Only the writer's thread uses this.
         var result: Result<[[[UInt8]]], any Error>?
 
         init(rows: [Row] = [], bindings: [Binding] = []) {
@@ -64,7 +64,7 @@ package final class MessageStore: Sendable {
     private let reader: Worker<MessageDatabases>
     /// Searches and deletions run here, so that they delay no authorisation response.
     private let bulkReader: Worker<MessageDatabases>
-    /// By tenant.
+    /// The writes that wait for a commit, by tenant.
     private let waiting = Mutex<[UInt64: Deque<Write>]>([:])
     /// A day that the last commit could not write.
     private let failedDay = Mutex<BusinessDay?>(nil)
@@ -87,7 +87,9 @@ package final class MessageStore: Sendable {
         }
         if isServer { try PostgreSQL.check(url: location) } else { try SQLite.makeFolder(location) }
         func worker() -> Worker<MessageDatabases> { Worker(MessageDatabases(location, isServer: isServer)) }
-        (writer, reader, bulkReader) = (worker(), worker(), worker())
+        writer = worker()
+        reader = worker()
+        bulkReader = worker()
     }
 
     /// Returns when the rows are durable. It is idempotent, and mends a row whose bytes are wrong. So the caller must
@@ -121,7 +123,7 @@ package final class MessageStore: Sendable {
         return rivals
     }
 
-    /// With an estimate for its key and its index.
+    /// The stored size of a row, including an estimate for its key and its index.
     private static func size(of row: Row) -> Int { row.bytes.count + 128 }
     private static let bindingSize = 512
 
@@ -288,7 +290,7 @@ package final class MessageStore: Sendable {
     }
 
     /// Throws while the store is down or full. After a failed put it writes too, because an unhealthy gateway may get
-    /// no payment that would show the recovery.
+    /// no payment that would show that the store works again.
     package func check() async throws {
         let failed = failedDay.withLock { $0 }
         let day = failed ?? BusinessDay(UInt16(clamping: time(nil) / 86_400))

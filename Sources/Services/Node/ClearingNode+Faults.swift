@@ -21,7 +21,7 @@ extension ClearingNode {
     /// Applies the faults of an operator. They end unless the lease is renewed in time.
     func take(_ new: FaultLease) throws(Declined) {
         if lease?.owner == new.owner {
-            // It comes from a connection that its sender has given up.
+            // An older revision is ignored: it arrived late, on a connection that its sender has given up.
             guard new.faults.revision >= faults.revision else { return }
         } else if lease != nil, !faults.texts.isEmpty {
             throw Declined(why: "another command injects faults now: wait until 10 s after its end")
@@ -48,7 +48,8 @@ extension ClearingNode {
         // Only connections to clients have no gate yet.
         if new.areClientsPartitioned { for id in connections.keys where gates[id] == nil { makeGate(for: id) } }
         for (id, gate) in gates { setWays(of: gate, on: id) }
-        let (before, after) = (old.texts, new.texts)
+        let before = old.texts
+        let after = new.texts
         guard before != after else { return }
         let begun = after.filter { !before.contains($0) }.joined(separator: "; ")
         let ended = before.filter { !after.contains($0) }.joined(separator: "; ")
@@ -95,7 +96,7 @@ extension ClearingNode {
         attend(to: gate, on: id)
     }
 
-    /// Takes bytes from a connection. Returns those that the engine may have now.
+    /// Applies injected network faults to received bytes. Returns the bytes that are not held back.
     func throughGate(_ bytes: UnsafeRawBufferPointer, from id: ConnectionID) -> UnsafeRawBufferPointer {
         guard let gate = gates[id] else { return bytes }
         defer { attend(to: gate, on: id) }
@@ -119,7 +120,7 @@ extension ClearingNode {
     /// Resets the connection if its gate requires it. Otherwise schedules the release of what waits there.
     private func attend(to gate: LinkGate, on id: ConnectionID) {
         if !gate.isBroken { return awaitRelease(of: gate) }
-        // Not now, because the TLS session of the connection may be at work.
+        // The abort is deferred, because the connection's TLS session may be in the middle of a call.
         let node = NIOLoopBound(self, eventLoop: loop)
         loop.execute { node.value.connections[id]?.abort(reset: true) }
     }
@@ -169,7 +170,7 @@ extension NodeFaults {
         return links.first { $0.peer == peer.rawValue } ?? Link(peer: peer.rawValue)
     }
 
-    /// It may be any number, and none may end the process.
+    /// The injected clock offset. The multiplication wraps, so that no input can crash the process.
     var clockMicroseconds: Int64 { clockMilliseconds &* 1_000 }
 }
 

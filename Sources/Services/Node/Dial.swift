@@ -12,8 +12,9 @@ final class Dial {
     private let failed: (_ reason: String, _ isNew: Bool) -> Void
     /// The last reason that was reported as new. It is not new again before a connection has succeeded.
     private var reported: String?
-    /// Failures in a row before one is new. When a whole cluster starts, the first attempts always fail.
-    private static let timeout = 6
+    /// The number of consecutive failures before one is reported as new. When all nodes of a cluster start together,
+    /// the first attempts always fail.
+    private static let lastingFailures = 6
 
     /// - Parameters:
     ///   - isConnected: whether there is a link to the peer, whoever has dialled.
@@ -42,7 +43,7 @@ final class Dial {
             failed: { [weak self] error in
                 // An attempt may outlive a dial that the map has replaced.
                 guard let self else { return }
-                report("\(error)", isLasting: connector.failures >= Self.timeout)
+                report("\(error)", isLasting: connector.failures >= Self.lastingFailures)
             })
     }
 

@@ -105,7 +105,8 @@ extension FairScheduler {
 
         static let node = Account(rawValue: 1)
         /// All operators together, and all regulators and backups together.
-        private static let (operators, regulators) = (Account(rawValue: 2), Account(rawValue: 3))
+        private static let operators = Account(rawValue: 2)
+        private static let regulators = Account(rawValue: 3)
 
         /// A connection whose TLS handshake is not complete, so only its address is known.
         ///
@@ -162,14 +163,16 @@ extension FairScheduler {
 struct LongestIteration {
     private static let window = MonotonicTime.Span.seconds(60)
     private var cpu: UInt64 = 0
-    private var (current, previous) = (MonotonicTime.Span.zero, MonotonicTime.Span.zero)
+    private var current = MonotonicTime.Span.zero
+    private var previous = MonotonicTime.Span.zero
     private var windowEnd = MonotonicTime(0)
 
     var span: MonotonicTime.Span { max(current, previous) }
 
     mutating func ended(now: MonotonicTime) {
         if now >= windowEnd {
-            (previous, current) = (current, .zero)
+            previous = current
+            current = .zero
             windowEnd = now + Self.window
         }
         let before = cpu

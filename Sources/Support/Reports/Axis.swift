@@ -47,11 +47,11 @@ package struct Axis {
     /// Where a value stands: 0 is the beginning of the axis, and 1 its end.
     func place(_ value: Double) -> Double { scale.place(value / unit) }
 
-    /// They stand above or below the charts.
+    /// The labels of the ticks, as a drawing to place above or below the charts.
     package var labels: Markup {
         var canvas = Canvas("Axis", height: 20)
         for tick in scale.ticks {
-            // In the middle of the axis' end, a label would not fit on the page.
+            // A label centred on the end of the axis would not fit on the page.
             let side = scale.place(tick) > 0.97 ? "side" : "middle"
             // Lower than the 0 of a chart above it.
             canvas.draw("<text class='\(side)' x='\(Canvas.across(scale.place(tick)))' y='16'>\(text(tick))</text>")
@@ -66,12 +66,14 @@ package struct Axis {
         // The position where each row becomes free again.
         var free: [Double] = []
         for band in bands.sorted(by: { $0.begin < $1.begin }) {
-            let (first, last) = (place(band.begin), place(band.end))
+            let first = place(band.begin)
+            let last = place(band.end)
             let row = free.firstIndex { $0 <= first } ?? free.count
             if row == free.count { free.append(0) }
             // A digit needs about a hundredth of a narrow page.
             free[row] = max(last, first + 0.01 * Double(band.name.count + 1))
-            let (x, width) = (Canvas.across(first), Canvas.across(max(last - first, 0.002)))
+            let x = Canvas.across(first)
+            let width = Canvas.across(max(last - first, 0.002))
             let mark: Markup = """
                 <title>\(band.text)</title>\
                 <rect class='name' x='\(x)' y='\(row * 16)' width='\(width)' height='14'/>\

@@ -30,7 +30,8 @@ package final class PostgreSQL: Database {
             ("connect_timeout", "3"), ("application_name", "suanpan gateway"), ("keepalives_idle", "15"),
             ("target_session_attrs", "read-write"), ("dbname", url),
         ]
-        let (names, values) = (options.map { strdup($0.0) }, options.map { strdup($0.1) })
+        let names = options.map { strdup($0.0) }
+        let values = options.map { strdup($0.1) }
         defer { for text in names + values { free(text) } }
         handle = PQconnectdbParams(names.map { UnsafePointer($0) } + [nil], values.map { UnsafePointer($0) } + [nil], 1)
         guard PQstatus(handle) == CONNECTION_OK, PQsetnonblocking(handle, 1) == 0 else { throw connectionError() }
@@ -62,7 +63,8 @@ package final class PostgreSQL: Database {
         while let result = try nextResult(until: end) {
             defer { PQclear(result) }
             if PQresultStatus(result) == PGRES_FATAL_ERROR {
-                // Only the error's details quote rows.
+                // Reports only the primary message (field M), because the error's details may quote the contents of
+                // rows.
                 let reason = PQresultErrorField(result, Int32(UInt8(ascii: "M"))).map { String(cString: $0) }
                 outcome = .failure(reason.map { StoreError("PostgreSQL: \($0)") } ?? connectionError())
             } else {
@@ -73,8 +75,12 @@ package final class PostgreSQL: Database {
     }
 
     private func send(_ statement: String, _ parameters: [Value]) throws {
-        let (bigint, bytea): (Oid, Oid) = (20, 17)
-        var (all, types, lengths, offsets) = ([UInt8](), [Oid](), [Int32](), [Int]())
+        let bigint: Oid = 20
+        let bytea: Oid = 17
+        var all = [UInt8]()
+        var types = [Oid]()
+        var lengths = [Int32]()
+        var offsets = [Int]()
         for parameter in parameters {
             offsets.append(all.count)
             if case .integer(let number) = parameter {
@@ -112,7 +118,8 @@ package final class PostgreSQL: Database {
 
     private static func row(_ row: Int32, of result: OpaquePointer) -> [Value] {
         (0..<PQnfields(result)).map {
-            let (start, count) = (PQgetvalue(result, row, $0), Int(PQgetlength(result, row, $0)))
+            let start = PQgetvalue(result, row, $0)
+            let count = Int(PQgetlength(result, row, $0))
             return .bytes(Array(UnsafeRawBufferPointer(start: start, count: count)))
         }
     }

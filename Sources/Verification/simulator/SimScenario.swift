@@ -40,7 +40,8 @@ struct SimScenario {
         }
         world.scenario = faults
         world.isBeyondBudget = scenario.mayStop
-        (world.mayLoseNodes, world.hasBackup) = (false, scenario.hasBackup)
+        world.mayLoseNodes = false
+        world.hasBackup = scenario.hasBackup
         // Nodes may need ten seconds to catch up. They restart one after the other, and replicas move so.
         let pauses = scenario.steps.map { [cluster] step in
             step.fault.kind.part == .map
@@ -73,7 +74,7 @@ struct SimScenario {
         world.replicas = cluster.replicas
         world.spares = added.count
         world.sites = cluster.places + added.map { (city: $0, dataCentre: $0) }
-        // So that every shard has some.
+        // Enough participants that every shard has some.
         world.participants = max(world.participants, 5 * cluster.shards)
     }
 

@@ -107,21 +107,24 @@ struct CertificateOptions: ParsableArguments {
     private struct Row: Encodable {
         let name: String
         let holders: [String]
-        /// With the time, so that a certificate that was renewed looks different.
+        /// The date and time of issue. The time tells a renewed certificate from its predecessor.
         let issued: String
         let expires: String
-        /// Negative after the end.
+        /// The days until the certificate expires; negative once it has expired.
         let daysLeft: Int
         let authority: String?
         let state: String
 
         init(_ entry: Certificates.Entry) {
             let stored = entry.stored
-            (name, holders) = (entry.name, entry.holders.map(\.description))
-            (issued, expires) = ("\(stored.issued.date) \(stored.issued.timeOfDay.prefix(8))", stored.end.date)
+            name = entry.name
+            holders = entry.holders.map(\.description)
+            issued = "\(stored.issued.date) \(stored.issued.timeOfDay.prefix(8))"
+            expires = stored.end.date
             let seconds = Int(stored.end.milliseconds / 1_000) - Int(Clocks.wall().milliseconds / 1_000)
             daysLeft = Int((Double(seconds) / 86_400).rounded(.down))
-            (authority, state) = (stored.authority, stored.status.rawValue)
+            authority = stored.authority
+            state = stored.status.rawValue
         }
 
         var cells: [String] { [name, issued, expires, "\(daysLeft)", authority ?? "-", state] }

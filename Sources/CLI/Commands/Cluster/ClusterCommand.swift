@@ -72,7 +72,7 @@ struct TargetOptions: ParsableArguments {
 
     var workspace: Workspace { location.workspace }
 
-    /// - Parameter text: another target than that of the argument.
+    /// - Parameter text: a target to read instead of the command's argument.
     func read(_ text: String? = nil) throws -> Target {
         try Target.read(text ?? target)
     }
@@ -167,7 +167,8 @@ struct ClusterRestart: AsyncParsableCommand {
     @Flag(help: "Delete the data of one node before it starts.") var wipe = false
 
     func run() async throws {
-        let (workspace, supervisor) = (options.workspace, SupervisorClient.noting(options.workspace))
+        let workspace = options.workspace
+        let supervisor = SupervisorClient.noting(options.workspace)
         guard !wipe || UInt32(options.target) != nil else {
             throw Failure.usage("--wipe is for one node at a time: give its id, as in 3")
         }

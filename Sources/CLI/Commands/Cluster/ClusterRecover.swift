@@ -37,8 +37,10 @@ struct ClusterRecover: AsyncParsableCommand {
     func run() async throws {
         let workspace = location.workspace
         var recoverer = Recoverer(workspace.admin)
-        (recoverer.lost, recoverer.isForced) = (lost, copiedBack)
-        (recoverer.timeout, recoverer.backup) = (timeout.duration, backup)
+        recoverer.lost = lost
+        recoverer.isForced = copiedBack
+        recoverer.timeout = timeout.duration
+        recoverer.backup = backup
         recoverer.progress = { Terminal.note($0) }
         try await resumable { [recoverer] in
             Terminal.note("looking for shards without a leader")
@@ -96,7 +98,7 @@ struct PayWithoutDirectory: AsyncParsableCommand {
     }
 }
 
-/// What a recovery or a restore keeps.
+/// What a disaster recovery or a restore keeps.
 struct RecoveryPreview: Encodable {
     struct Shard: Encodable {
         let id: ShardID
@@ -116,15 +118,15 @@ struct RecoveryPreview: Encodable {
         let ledgerTime: WallTime?
     }
 
-    /// The new one; `nil` = nothing is lost.
+    /// The new epoch; `nil` = nothing is lost.
     var epoch: Epoch?
-    /// Those that have lost their quorum.
+    /// The shards that have lost their quorum.
     var shards: [Shard] = []
     var forks: [Fork] = []
 
     init() {}
 
-    init(_ plan: Recovery.Plan) {
+    init(_ plan: DisasterRecovery.Plan) {
         epoch = plan.map.epoch
         forks = plan.forks.map { fork, end in
             Fork(
@@ -164,7 +166,7 @@ struct RecoveryPreview: Encodable {
     }
 }
 
-extension Recovery.Plan {
+extension DisasterRecovery.Plan {
     /// What the operator does after this plan was carried out, one line each.
     func nextSteps(in workspace: Workspace) throws -> [String] {
         var lines = ["recovered: every shard has a leader, in epoch \(map.epoch)"]

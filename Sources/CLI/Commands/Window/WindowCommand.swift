@@ -40,7 +40,7 @@ extension WindowID: ExpressibleByArgument {
         self.init(number)
     }
 
-    /// For a window that had opened before a loss.
+    /// The warning for a window that had opened before a loss.
     var lossNote: String {
         """
         window \(self) is older than the last loss. It may lack payments, or have corrections
@@ -271,7 +271,8 @@ struct WindowCutOff: AsyncParsableCommand {
         let client = try workspace.admin.asOperator()
         defer { client.close() }
         let before = try await client.windows()
-        let (window, waiting) = (before.open, before.open.rawValue - before.settled.rawValue - 1)
+        let window = before.open
+        let waiting = before.open.rawValue - before.settled.rawValue - 1
         // After a loss the directory takes some more cut-offs, but the difference needs them.
         let reply = waiting + 1 < Limits.unsettledWindows ? try await client.windows(.cutOff(window.next)) : nil
         guard let reply, reply.result != .backlog else {

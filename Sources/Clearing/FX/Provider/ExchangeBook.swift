@@ -34,7 +34,7 @@ package struct ExchangeBook {
     }
 
     private let store: any ExchangeStore
-    /// Those of the provider's participants.
+    /// The currencies of the provider's participants.
     private let currencies: [ParticipantID: UInt16]
     private let rates: RateTable
     private let now: WallTime
@@ -44,7 +44,10 @@ package struct ExchangeBook {
         _ store: any ExchangeStore, currencies: [ParticipantID: UInt16] = [:], rates: RateTable = RateTable(),
         at now: WallTime
     ) {
-        (self.store, self.currencies, self.rates, self.now) = (store, currencies, rates, now)
+        self.store = store
+        self.currencies = currencies
+        self.rates = rates
+        self.now = now
     }
 
     /// The steps that are due. Each comes again until the book has its result.
@@ -64,7 +67,7 @@ package struct ExchangeBook {
     /// - Returns: a decline, if the line is an authorisation request that belongs to no exchange. A provider that does
     ///   not respond counts as offline.
     @discardableResult
-    package func receive(_ line: FeedLine) throws -> Step? {
+    package func receive(_ line: PaymentNotification) throws -> Step? {
         let payment = line.payment
         // A newer version may have outcomes that this one does not know. And the day may still open.
         guard let outcome = line.decision.outcome, outcome != .dayNotOpen else { return nil }
@@ -80,7 +83,7 @@ package struct ExchangeBook {
             }
             try receive(line, as: \.sourceLeg, of: exchange)
         } else if let id = payment.sourceLegID, currencies[payment.id.debtor] != nil {
-            // Its refund may have come first.
+            // A refund of this destination leg may have arrived before the leg itself.
             if outcome == .accepted { try store.remove(payment.id) }
             try receive(line, as: \.destinationLeg, of: store.exchange(id) ?? Exchange(id))
         } else if outcome == .reserved, currencies[payment.authoriser ?? .none] != nil {
@@ -98,7 +101,7 @@ package struct ExchangeBook {
         switch result {
         case .decided(let decision) where record.repaid == nil || decision.outcome == .accepted,
             .conflict(let decision) where isResponse:
-            try receive(FeedLine(decision, record))
+            try receive(PaymentNotification(decision, record))
         case .decided(let decision): try fail(step, decision.outcome, isNews: decision.status == .decided)
         case .conflict(let decision): try fail(step, decision.outcome == .reserved ? .accepted : decision.outcome)
         case .refused(.chooseAnotherSequence): try fail(step, .voided)
@@ -115,13 +118,15 @@ package struct ExchangeBook {
         try flag(TransactionID(debtor: provider, instructing: .none, day: day, sequence: 0), .missedEvents)
     }
 
-    private func receive(_ line: FeedLine, as key: WritableKeyPath<Exchange, Exchange.Leg?>, of known: Exchange) throws
-    {
+    private func receive(
+        _ line: PaymentNotification, as key: WritableKeyPath<Exchange, Exchange.Leg?>, of known: Exchange
+    ) throws {
         var exchange = known
         var leg = exchange[keyPath: key] ?? Exchange.Leg(payment: line.payment.with(.payment))
         // A final outcome never changes, unless it is lost.
         guard leg.isOpen, leg.outcome != line.decision.outcome else { return }
-        (leg.outcome, leg.decidedAt) = (line.decision.outcome, line.decision.ledgerTime)
+        leg.outcome = line.decision.outcome
+        leg.decidedAt = line.decision.ledgerTime
         exchange[keyPath: key] = leg
         if exchange.blocker != .lost { exchange.blocker = nil }
         try save(exchange)
@@ -145,7 +150,7 @@ package struct ExchangeBook {
     /// The step's record will never be accepted.
     ///
     /// - Parameters:
-    ///   - outcome: that of its id. If that is `accepted`, another record has the id.
+    ///   - outcome: the outcome of the record's id. If it is `accepted`, another record has the id.
     ///   - isNews: `false` if the id was decided before. A provider with an older file goes through all its old tries.
     private func fail(_ step: Step, _ outcome: Outcome?, isNews: Bool = false) throws {
         guard let outcome, outcome != .dayNotOpen, var exchange = try waiting(for: step) else { return }
@@ -185,11 +190,13 @@ package struct ExchangeBook {
             guard var leg = exchange[keyPath: key], leg.outcome == .accepted else { continue }
             while let (position, refund) = try store.refund(of: leg.payment, after: leg.counted) {
                 leg.refunded += refund.amount
-                (leg.counted, leg.refundDay) = (position, max(leg.refundDay, refund.id.day))
+                leg.counted = position
+                leg.refundDay = max(leg.refundDay, refund.id.day)
             }
             exchange[keyPath: key] = leg
         }
-        (exchange.due, exchange.tries) = (now, 0)
+        exchange.due = now
+        exchange.tries = 0
         exchange.since = exchange.state.needsAttention ? exchange.since ?? now : nil
         try store.save(exchange)
     }
@@ -201,7 +208,8 @@ package struct ExchangeBook {
     ///
     /// - Parameter forks: of all shards together, so that no step relies on a leg that is lost too.
     package func forget(_ known: Exchange, after forks: [Fork], in slots: SlotMap) throws {
-        var (exchange, isLost) = (known, false)
+        var exchange = known
+        var isLost = false
         for key in [\Exchange.sourceLeg, \.destinationLeg] {
             guard let leg = exchange[keyPath: key], leg.outcome != nil,
                 forks.contains(where: { $0.shard == slots.route(leg.payment.id) && $0.time < leg.decidedAt })
@@ -256,7 +264,8 @@ package struct ExchangeBook {
             exchange.destinationLeg?.outcome = source.outcome == .accepted ? .accepted : .voided
         }
         if let debt = exchange.debt { exchange.closed += Int64(debt.amount) * (exchange.state == .owed ? 1 : -1) }
-        (exchange.repayment, exchange.blocker) = (nil, nil)
+        exchange.repayment = nil
+        exchange.blocker = nil
         try save(exchange)
     }
 

@@ -1,11 +1,11 @@
 /// A merchant's bill, which any wallet may pay, but only one.
 public struct Bill: Hashable, Sendable {
-    /// Its shard decides the claims.
+    /// The merchant's acquirer, whose shard decides the claims.
     public let acquirer: ParticipantID
     public let merchant: MerchantID
     /// The bill can be claimed while this day is open.
     public let day: BusinessDay
-    /// It tells the merchant's bills of one day apart.
+    /// A number that tells the merchant's bills of one day apart.
     public let number: UInt64
 
     public init(acquirer: ParticipantID, merchant: MerchantID, day: BusinessDay, number: UInt64) {
@@ -28,7 +28,7 @@ public struct Bill: Hashable, Sendable {
 /// What a claim says: which payment is to pay a bill. The first claim with an id wins.
 public struct Claim: Hashable, Sendable {
     public let bill: Bill
-    /// Its instructing participant sends the claim.
+    /// The payment that is to pay the bill. Its instructing participant sends the claim.
     public let payment: TransactionID
     /// How long the payment has, from the ledger time of the claim, in units of 100 ms.
     public let hold: UInt16
@@ -45,9 +45,8 @@ public struct Claim: Hashable, Sendable {
     ///
     /// - Parameter time: the ledger time of the claim.
     public func acceptBy(claimedAt time: WallTime, in calendar: ClearingCalendar) -> UInt32 {
-        let (end, start) = (
-            time.rawValue / 1_000 + 100 * UInt64(hold), calendar.start(of: payment.day).rawValue / 1_000
-        )
+        let end = time.rawValue / 1_000 + 100 * UInt64(hold)
+        let start = calendar.start(of: payment.day).rawValue / 1_000
         // 0 would mean no limit.
         return end > start ? UInt32(clamping: end - start) : 1
     }
@@ -71,7 +70,8 @@ extension Instruction {
         var record = Instruction(id: id, kind: .claim, amount: 0, currency: 0, creditor: .none)
         record.relatedID = claim.payment
         record[Claim.holdField] = claim.hold
-        (record.merchant, record.reference) = (claim.bill.merchant.rawValue, claim.bill.number)
+        record.merchant = claim.bill.merchant.rawValue
+        record.reference = claim.bill.number
         return record
     }
 
@@ -89,7 +89,8 @@ extension Instruction {
         about payment: TransactionID, to merchant: MerchantID, acceptBy: UInt32, from sender: ParticipantID
     ) -> Instruction {
         var record = Instruction(id: payment, kind: .inquiry, amount: 0, currency: 0, creditor: sender)
-        (record.merchant, record.acceptBy) = (merchant.rawValue, acceptBy)
+        record.merchant = merchant.rawValue
+        record.acceptBy = acceptBy
         return record
     }
 

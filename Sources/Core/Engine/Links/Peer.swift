@@ -22,12 +22,12 @@ final class Peer {
     /// Messages with entries. Each gets its own frame.
     private var large: [RaftMessage] = []
     private(set) var notice: NodeNotice?
-    /// From its latest notice that had one, also of an earlier connection.
+    /// The last mark that the peer has sent, also on an earlier connection.
     private(set) var mark = DiskMark.blank
     private(set) var silence = PeerSilence()
     private(set) var roundTrip = RoundTrip()
 
-    /// Its latest report on this connection.
+    /// The peer's latest report on this connection.
     var report: NodeReport?
     /// The newest map that it has, or that this node has sent it on this connection.
     var mapNumber: UInt64 = 0
@@ -45,7 +45,7 @@ final class Peer {
     /// False if the peer has said that its disk is full, or that clients do not reach it.
     var mayLead: Bool { notice.map { !$0.isDiskFull && !$0.isUnreached } ?? true }
     /// Whether its replica of a shard has all runs, as far as this node knows.
-    func isWhole(_ shard: ShardID) -> Bool { notice.map { !$0.lackingRuns.contains(shard) } ?? false }
+    func hasAllRuns(of shard: ShardID) -> Bool { notice.map { !$0.lackingRuns.contains(shard) } ?? false }
     /// The version of the directory that this peer has now. After it has lost its disk, that may be less than before.
     var directoryVersion: DirectoryVersion { notice?.directoryVersion ?? .zero }
 

@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanLogStore
 import SuanpanWire
 
 /// A hash of a group's state after an entry.
@@ -66,15 +67,15 @@ struct NodeNotice: WireStruct, Equatable {
     var links: [NodeID] = []
     /// The accounts that the sender keeps sending to the receiver: see `Redirects`.
     var redirected: [ParticipantID] = []
-    /// The shards whose replicas on the sender are not whole.
+    /// The shards whose replicas on the sender lack sorted runs.
     var lackingRuns: [ShardID] = []
-    /// The sender's own, and the last one that it has heard from the receiver.
+    /// The sender's own mark, and the last mark that it has heard from the receiver.
     var mark = DiskMark.blank
     var receiverMark = DiskMark.blank
     /// For each replica of the sender, in the order of the shards.
     var claims: [HistoryClaim] = []
     var disputes: [Dispute] = []
-    /// Those of the sender's halted replicas.
+    /// The forks of the sender's halted replicas.
     var forks: [ClusterMap.Fork] = []
 
     static let blank = NodeNotice(
@@ -100,5 +101,36 @@ struct NodeNotice: WireStruct, Equatable {
         try coder.list(&claims, countAs: UInt16.self, "claims", atMost: Limits.maximumShards + 1)
         try coder.list(&disputes, countAs: UInt16.self, "disputes", atMost: Int(UInt16.max))
         try coder.list(&forks, countAs: UInt16.self, "forks", atMost: Limits.maximumShards + 1)
+    }
+}
+
+/// How far a node's log was durable in one boot, which is one life of its process.
+struct DiskMark: WireStruct, Equatable {
+    var incarnation = Incarnation.zero
+    /// A random number of the boot.
+    var boot: UInt64 = 0
+    var synced = LogAddress.zero
+
+    static let blank = DiskMark()
+
+    mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&incarnation)
+        try coder.field(&boot)
+        try coder.field(&synced)
+    }
+}
+
+/// Requests a `RecallPage` from a shard's leader.
+struct RecallRequest: WireStruct {
+    var shard = ShardID(1)
+    var after = DirectoryVersion.zero
+    var position = 0
+
+    static let blank = RecallRequest()
+
+    mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&shard)
+        try coder.field(&after)
+        try coder.count(&position, "recalled records", atMost: Int(Int32.max))
     }
 }

@@ -18,7 +18,8 @@ package struct PeerSilence: Sendable {
     private var checkedAt = MonotonicTime(0)
     private var silence = MonotonicTime.Span.zero
     /// The longest silences of the present five seconds, and of the five seconds before.
-    private var (longest, longestBefore) = (MonotonicTime.Span.zero, MonotonicTime.Span.zero)
+    private var longest = MonotonicTime.Span.zero
+    private var longestBefore = MonotonicTime.Span.zero
     private var memoryEnds = MonotonicTime(0)
 
     package init() {}
@@ -46,7 +47,8 @@ package struct PeerSilence: Sendable {
     /// The silence is over.
     private mutating func remember(_ now: MonotonicTime) {
         if now >= memoryEnds {
-            (longestBefore, longest) = (longest, .zero)
+            longestBefore = longest
+            longest = .zero
             memoryEnds = now + Self.memory
         }
         longest = max(longest, silence)

@@ -8,7 +8,7 @@ import SuanpanWire
 package struct EntryHeader: Hashable, Sendable {
     package static let size = 64
     /// The version of the formats of entries, states and memtables. Whoever changes it also changes
-    /// `Layout.formatVersion`, so that a node does not start on an old disk.
+    /// `FileFormat.formatVersion`, so that a node does not start on an old disk.
     package static let schema: UInt16 = 13
 
     /// This flag is set if the entry closes the open credit batches after its records.
@@ -118,7 +118,8 @@ extension EntryHeader {
         guard flags & ~flushFlag == 0 else { throw .unknownFlags(flags) }
         let windows = WindowState(open: WindowID(load(36, UInt32.self)), settled: WindowID(load(40, UInt32.self)))
         guard windows.isPossible else { throw .windows(windows) }
-        let (factCount, horizon) = (Int(load(44, UInt32.self)), load(56, UInt64.self))
+        let factCount = Int(load(44, UInt32.self))
+        let horizon = load(56, UInt64.self)
         guard factCount <= recordCount else { throw .fact(recordCount) }
         guard horizon <= firstOrdinal else { throw .horizon(horizon) }
         return EntryHeader(

@@ -24,7 +24,7 @@ struct CheckedPayment {
 /// used by address, but through their class.
 struct RecordContext {
     let fingerprint: Fingerprint
-    let accounts: UnsafeMutablePointer<Account>
+    let accounts: UnsafeMutablePointer<AccountRow>
     let ids: NumberTable.Reader
     let permissions: UnsafeMutablePointer<PermissionRow>
     let specificPermissions: NumberTable.Reader
@@ -41,7 +41,9 @@ struct RecordContext {
     /// Whether a record is a plain payment, and `Instruction.error` finds nothing wrong with it.
     @inline(__always)
     func isPlainPayment(_ record: RecordView) -> Bool {
-        let (id, related, kind) = (record.id, record.relatedID, record.kindCode)
+        let id = record.id
+        let related = record.relatedID
+        let kind = record.kindCode
         let authorisation = UInt16(record.authorisedBy.rawValue) | record.timeoutOrReason
         return related.parties | related.dayAndSequence == 0 && !id.isNote
             && (authorisation == 0 || hasValidAuthorisation(record)) && kind < 64
@@ -67,7 +69,7 @@ struct RecordContext {
         let debtorID = UInt64(record.id.debtor.rawValue)
         let instructingID = UInt64(record.id.instructing.rawValue)
         let debtorSlot = ids.find(debtorID)
-        if debtorSlot >= 0, accounts[debtorSlot].rights & Account.decides == 0 { return .unsupported }
+        if debtorSlot >= 0, accounts[debtorSlot].rights & AccountRow.decides == 0 { return .unsupported }
 
         let acceptBy = UInt64(record.acceptBy)
         if acceptBy != 0, ledgerTime > day.pointee.start &+ acceptBy &* 1_000 { return .acceptByPassed }
@@ -135,10 +137,10 @@ struct RecordContext {
             else { return .noPermission }
         }
         let sponsor = Int(accounts[debtor].sponsorSlot)
-        if accounts[debtor].rights & Account.maySend == 0 { return .debtorSuspended }
-        if sponsor >= 0, accounts[sponsor].rights & Account.maySend == 0 { return .debtorSuspended }
-        if accounts[creditor].rights & Account.mayReceive == 0 { return .creditorSuspended }
-        if accounts[instructing].rights & Account.maySend == 0 { return .instructingSuspended }
+        if accounts[debtor].rights & AccountRow.maySend == 0 { return .debtorSuspended }
+        if sponsor >= 0, accounts[sponsor].rights & AccountRow.maySend == 0 { return .debtorSuspended }
+        if accounts[creditor].rights & AccountRow.mayReceive == 0 { return .creditorSuspended }
+        if accounts[instructing].rights & AccountRow.maySend == 0 { return .instructingSuspended }
         return .accepted
     }
 

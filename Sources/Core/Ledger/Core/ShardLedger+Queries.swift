@@ -110,7 +110,7 @@ extension ShardLedger {
     /// Calls `body` for every participant whose payments this shard decides, with its available liquidity. The
     /// participants come in the order in which the shard learned of them.
     package func forEachAvailable(_ body: (ParticipantID, Int128) -> Void) {
-        for slot in 0..<accounts.count where accounts.rows[slot].rights & Account.decides != 0 {
+        for slot in 0..<accounts.count where accounts.rows[slot].rights & AccountRow.decides != 0 {
             body(ParticipantID(accounts.rows[slot].id), accounts.rows[slot].available)
         }
     }
@@ -124,7 +124,7 @@ extension ShardLedger {
     /// until the source has applied the confirmation. During this time the right side contains the batch twice.
     /// `creditsInFlight(to:after:)` can leave out such batches.
     ///
-    /// After a restart of a stream, the sums are equal again when the destination has the totals of the source.
+    /// In a new epoch, the sums are equal again when the destination has the totals of the source.
     package func balances() -> [CurrencyBalance] {
         var totals: [CurrencyBalance] = []
         func add(_ currency: UInt16, _ change: (inout CurrencyBalance) -> Void) {

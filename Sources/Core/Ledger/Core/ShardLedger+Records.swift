@@ -59,7 +59,7 @@ extension ShardLedger {
         decisions.withUnsafeMutableBufferPointer { decisions in
             var start = 0
             while start < count {
-                // A block lies in one memtable.
+                // A block of records must not cross the end of a memtable.
                 let full = Int(memtables[memtables.count - 1].from.rawValue) + options.runRecords - Int(first.rawValue)
                 let end = min(start + RecordScratch.blockSize, count, full)
                 applyBlock(
@@ -80,7 +80,8 @@ extension ShardLedger {
         let fingerprints = scratch.fingerprints.base
         let dayRows = scratch.dayRows.base
         let days = scratch.days
-        let (reader, horizon) = (index.reader, horizon.rawValue)
+        let reader = index.reader
+        let horizon = horizon.rawValue
         let finalSlots = scratch.finalSlots.base
         var finalCount = 0
         lookAhead(records, range, dayCount: dayCount, context.fingerprint)

@@ -60,13 +60,13 @@ package enum BatchAdmission: Hashable, Sendable {
     case wrongDestination
 }
 
-struct OutgoingStream {
+struct OutgoingCreditStream {
     var last = CreditCursor.start
     var confirmed = CreditCursor.start
     /// Closed batches that are not confirmed yet, oldest first. There are at most `Limits.maximumUnconfirmedBatches`.
     var unconfirmed: [CreditBatch] = []
     /// Credits of earlier windows that are in no batch yet, oldest window first. In a new epoch, the credits of each
-    /// batch that leaves again come before them.
+    /// batch that is sent again come before them.
     var waiting: [[OpenCredit]] = []
     /// Up to which window the credits are complete, as the last batch said.
     var completeThrough = WindowID.zero
@@ -74,7 +74,7 @@ struct OutgoingStream {
     var notifiedThrough = ParticipantID.highest
     var halt = StreamHalt.running
 
-    /// - Parameter credits: those of each unconfirmed batch. They leave again after the totals.
+    /// - Parameter credits: the credits of each unconfirmed batch. They are sent again after the totals.
     mutating func begin(_ epoch: Epoch, with credits: [[OpenCredit]]) {
         waiting = credits + waiting
         last = .start(of: epoch)
@@ -86,14 +86,14 @@ struct OutgoingStream {
     }
 }
 
-struct IncomingStream {
+struct IncomingCreditStream {
     var cursor = CreditCursor.start
     /// No credits of this window, or of earlier windows, follow.
     var completeThrough = WindowID.zero
     /// In a new epoch: the source has reported its totals of all participants up to this one.
     var notifiedThrough = ParticipantID.highest
     var halt = StreamHalt.running
-    /// What this shard has credited to its participants, by `Account.fundsRow`.
+    /// What this shard has credited to its participants, by `AccountRow.fundsRow`.
     var received = CreditSums()
 
     mutating func begin(_ epoch: Epoch) {

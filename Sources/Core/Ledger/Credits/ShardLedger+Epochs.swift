@@ -11,7 +11,7 @@ import SuanpanWire
 package struct EpochStart: WireStruct, Hashable {
     package var epoch = Epoch.zero
     package var nextOrdinal = Ordinal.zero
-    /// That of the last entry before the epoch.
+    /// The ledger time of the last entry before the epoch.
     package var ledgerTime = WallTime.zero
     /// The open window of the epoch's first entry.
     package var window = WindowID.zero
@@ -27,7 +27,7 @@ package struct EpochStart: WireStruct, Hashable {
 }
 
 extension ShardLedger {
-    /// That of the last applied entry's term.
+    /// The epoch of the last applied entry's term.
     package var epoch: Epoch { appliedTerm.epoch }
 
     /// The last point that this shard shares with the history in which a cursor of an older epoch was made.
@@ -35,7 +35,8 @@ extension ShardLedger {
     /// A restore can bring a history back that lacks the cursor's epoch. It has then parted from this one somewhere in
     /// the epoch before.
     package func lastShared(with old: Epoch) -> EpochStart {
-        let (earlier, next) = (epochStarts.last { $0.epoch <= old } ?? .blank, epochStarts.first { $0.epoch > old })
+        let earlier = epochStarts.last { $0.epoch <= old } ?? .blank
+        let next = epochStarts.first { $0.epoch > old }
         guard earlier.epoch == old, let next else { return earlier }
         return next
     }
@@ -105,14 +106,16 @@ extension ShardLedger {
     /// all these windows together.
     func correct(by batch: CreditBatch, _ lines: [CreditLine]) {
         let source = Int(batch.source.rawValue)
-        let (reported, through) = (incoming[source].notifiedThrough, batch.notifiedThrough)
+        let reported = incoming[source].notifiedThrough
+        let through = batch.notifiedThrough
         var correction = CreditCorrection(source: batch.source)
         for row in 0..<accounts.funds.count {
             let participant = participant(inRow: row)
             guard participant > reported, participant <= through else { continue }
             let position = lines.partitionPoint { $0.participant < participant }
             let isPaid = position < lines.count && lines[position].participant == participant
-            let (old, new) = (incoming[source].received[row], isPaid ? lines[position].sum : CreditSum())
+            let old = incoming[source].received[row]
+            let new = isPaid ? lines[position].sum : CreditSum()
             guard old != new else { continue }
             incoming[source].received[row] = new
             let change = Int128(new.amount) - Int128(old.amount)

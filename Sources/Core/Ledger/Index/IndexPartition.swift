@@ -30,7 +30,7 @@ package final class IndexPartition {
         var mask: UInt64
     }
 
-    /// What a loop needs for look-ups. It stays valid as long as the partition exists.
+    /// A view for look-ups in hot loops. It stays valid as long as the partition exists.
     struct Reader {
         let regions: UnsafeMutablePointer<Region>
         let regionOfPrefix: UnsafePointer<UInt8>
@@ -177,7 +177,8 @@ package final class IndexPartition {
         }
         let page = UnsafeMutablePointer<IndexSlot>(bitPattern: entry & ~0xFFF)!
         let floor = floor.rawValue
-        var (used, dropped) = (0, 0)
+        var used = 0
+        var dropped = 0
         for at in 0..<Self.slotsPerPage where page[at].word != 0 {
             used &+= 1
             if page[at].isFinal(below: floor) { dropped &+= 1 }
@@ -201,11 +202,11 @@ package final class IndexPartition {
 
     private func double(_ region: UnsafeMutablePointer<Region>) {
         let size = Int(region.pointee.mask) + 1
-        let duplicated = UnsafeMutablePointer<UInt>.allocate(capacity: size * 2)
-        duplicated.initialize(from: region.pointee.directory, count: size)
-        (duplicated + size).initialize(from: region.pointee.directory, count: size)
+        let doubled = UnsafeMutablePointer<UInt>.allocate(capacity: size * 2)
+        doubled.initialize(from: region.pointee.directory, count: size)
+        (doubled + size).initialize(from: region.pointee.directory, count: size)
         region.pointee.directory.deallocate()
-        region.pointee.directory = duplicated
+        region.pointee.directory = doubled
         region.pointee.mask = UInt64(size) * 2 - 1
         directoryEntries += size
     }

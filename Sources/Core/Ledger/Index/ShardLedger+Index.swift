@@ -6,7 +6,7 @@ package struct IndexHit: Hashable, Sendable {
     package var outcome: Outcome
 }
 
-/// Finds a key in the runs that cover these ordinals; `nil` if they do not have it.
+/// Finds a key in the sorted runs that cover these ordinals; `nil` if they do not have it.
 package typealias RunFinder = (RunKind, IndexKey, Range<Ordinal>) -> IndexItem?
 
 // Where the slots and refund rows are (docs/internals/decisions/0034-runs.md):
@@ -36,7 +36,7 @@ extension ShardLedger {
     package var indexBytes: Int { index.byteCount }
 
     /// Moves the border up to `ordinal`, but not beyond the horizon.
-    /// - Precondition: this replica's runs are durable up to `ordinal`.
+    /// - Precondition: this replica's sorted runs are durable up to `ordinal`.
     package func release(below ordinal: Ordinal) {
         while memtables.count > 1, memtables[1].from <= min(ordinal, horizon) { memtables.removeFirst() }
         index.floor = border
@@ -62,7 +62,7 @@ extension ShardLedger {
     /// id with the same key, so read the record and compare the ids. `nil` proves nothing if `isExpired` is true for
     /// the day of the id.
     ///
-    /// - Parameter isBlind: searches the runs even if memory has the id, so that the time reveals nothing.
+    /// - Parameter isBlind: searches the sorted runs even if memory has the id, so that the time reveals nothing.
     package func lookup(_ id: TransactionID, isBlind: Bool = false, in runs: RunFinder) -> IndexHit? {
         guard let day = keptDay(id.day) else { return nil }
         let key = fingerprint.key(id)
@@ -73,7 +73,8 @@ extension ShardLedger {
     }
 
     private func slot(_ key: IndexKey, of day: Day, in runs: RunFinder) -> IndexSlot? {
-        let (first, end) = (day.ordinals.lowerBound, min(day.ordinals.upperBound, border))
+        let first = day.ordinals.lowerBound
+        let end = min(day.ordinals.upperBound, border)
         guard first < end, let item = runs(.ids, key, first..<end) else { return nil }
         return IndexSlot(fingerprint: key.fingerprint, word: item.word)
     }
@@ -100,7 +101,8 @@ extension ShardLedger {
         guard horizon > .zero, let base = records.baseAddress else { return [] }
         var facts: [Fact] = []
         // The day of the last record. It has no ceilings here if it is not open, or has no slot below the horizon.
-        var (number, ceilings) = (BusinessDay?.none, Ceilings.Cells?.none)
+        var number = BusinessDay?.none
+        var ceilings = Ceilings.Cells?.none
         for position in 0..<records.count / Instruction.size {
             let record = RecordView(position, of: base)
             let id = record.id

@@ -33,8 +33,10 @@ extension ShardLedger {
         guard settledThrough <= last, last <= closedThrough else { return nil }
         var rows: [SettlementRow] = []
         for position in 0..<accounts.funds.count {
-            let (funds, slot) = (accounts.funds[position], Int(accounts.funds[position].slot))
-            var (net, due) = (funds.settled - Int128(funds.dues), funds.dues)
+            let funds = accounts.funds[position]
+            let slot = Int(accounts.funds[position].slot)
+            var net = funds.settled - Int128(funds.dues)
+            var due = funds.dues
             for window in ended where window.id <= last {
                 net += window.positions[slot]?.net ?? 0
                 due += window.gain(of: slot).due
@@ -99,8 +101,8 @@ extension ShardLedger {
         while settledThrough < min(closedThrough, windowState.settled) { settleNext() }
     }
 
-    /// O(participants of the shard), however many windows wait for their settlement. After an outage of another shard,
-    /// one entry may close dozens of them.
+    /// Closes the next window. O(participants of the shard), however many windows wait for their settlement. After an
+    /// outage of another shard, one entry may close dozens of them.
     private func closeNext() {
         let window = closedThrough.next
         let offset = offset(of: window)

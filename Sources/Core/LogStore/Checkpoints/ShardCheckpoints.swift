@@ -33,7 +33,7 @@ struct ShardCheckpoints {
         self.cluster = cluster
     }
 
-    /// Adds a checkpoint that recovery found. It must be older than all checkpoints that were added before.
+    /// Adds a checkpoint that log replay found. It must be older than all checkpoints that were added before.
     mutating func found(_ info: CheckpointInfo) { infos.append(info) }
 
     func last(before entry: LogIndex) -> CheckpointInfo? { infos.first { $0.index < entry } }
@@ -50,7 +50,8 @@ struct ShardCheckpoints {
     mutating func removeAll(_ disk: inout DiskRequests) {
         precondition(reader == nil && !isOpen && write == nil, "a checkpoint of shard \(shard) is in use")
         for info in infos { disk.emit(.remove(info.file), .background, .ignore) }
-        (infos, keptBefore) = ([], [])
+        infos = []
+        keptBefore = []
     }
 
     // MARK: - Writing
@@ -76,8 +77,8 @@ struct ShardCheckpoints {
         begin(header, in: file, &disk)
         for (section, slabs) in zip(header.sections, content.sections) where section.length > 0 {
             var offset = section.offset
-            for start in stride(from: 0, to: slabs.count, by: Layout.maximumBatchPayloads) {
-                let some = Array(slabs[start...].prefix(Layout.maximumBatchPayloads))
+            for start in stride(from: 0, to: slabs.count, by: FileFormat.maximumBatchPayloads) {
+                let some = Array(slabs[start...].prefix(FileFormat.maximumBatchPayloads))
                 disk.emit(.write(file, offset: offset, some), .background, .checkpointStep(shard))
                 offset = some.reduce(offset) { $0 + UInt64($1.count) }
             }
@@ -85,7 +86,7 @@ struct ShardCheckpoints {
         disk.emit(.sync(file), .background, .checkpointWritten(shard))
     }
 
-    /// Turns a whole snapshot into a checkpoint.
+    /// Turns a completely received snapshot into a checkpoint.
     mutating func complete(_ snapshot: IncomingSnapshot, at head: SnapshotHead, _ disk: inout DiskRequests) {
         let info = info(at: head, isSnapshot: true)
         begin(CheckpointHeader(info: info, sections: snapshot.sections), in: snapshot.file, &disk)

@@ -1,14 +1,14 @@
 import SuanpanFileFormats
 import SuanpanWire
 
-/// The start of the log: recovery, then the first write batch of a new generation.
+/// The start of the log: log replay, then the first write batch of a new generation.
 ///
 /// A generation is the time from one start of the node to the next. Each generation has its own number. This number is
 /// on disk, in the identity file, before the log writes the first batch of the generation. Each batch number contains
 /// the generation. So the log never confuses its batches with old batches that an earlier generation left in the file.
 ///
 /// ```
-/// Recovery ──▶ create the first segment, if there is none ──▶ write the identity file
+/// LogReplay ──▶ create the first segment, if there is none ──▶ write the identity file
 ///          ──▶ sync the active segment ──▶ write the first batch of this generation ──▶ .recovered
 /// ```
 extension NodeLog {
@@ -16,48 +16,48 @@ extension NodeLog {
     enum Phase {
         /// `recover` was not called yet.
         case closed
-        case reading(Recovery)
+        case reading(LogReplay)
         /// The first batch of this generation is not durable yet. The owner gets these events as soon as it is.
         case opening([LogEvent])
         case running
-        /// Recovery, a write or a sync failed. The log reports nothing as durable any more.
+        /// Log replay, a write or a sync failed. The log reports nothing as durable any more.
         case failed
     }
 
     var isRunning: Bool { if case .running = phase { true } else { false } }
     var hasFailed: Bool { if case .failed = phase { true } else { false } }
 
-    /// Starts recovery, which ends with the event `.recovered` or `.recoveryFailed`.
+    /// Starts log replay, which ends with the event `.recovered` or `.recoveryFailed`.
     package mutating func recover(_ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         guard case .closed = phase else { preconditionFailure("recovered twice") }
-        phase = .reading(Recovery(owner: owner, shards: shards, slots: slots, segments: segments, &disk))
+        phase = .reading(LogReplay(owner: owner, shards: shards, slots: slots, segments: segments, &disk))
     }
 
     mutating func recoveryStep(_ result: DiskCompletion.Result, _ events: inout [LogEvent]) {
-        guard case .reading(let recovery) = phase else { return }
+        guard case .reading(let replay) = phase else { return }
         do {
-            try recovery.take(result, &disk)
-            if let events = recovery.events { goOn(from: recovery, events) }
+            try replay.take(result, &disk)
+            if let events = replay.events { continueLog(from: replay, events) }
         } catch {
             phase = .failed
             events.append(.recoveryFailed(error))
         }
     }
 
-    private mutating func goOn(from recovery: Recovery, _ events: [LogEvent]) {
+    private mutating func continueLog(from replay: LogReplay, _ events: [LogEvent]) {
         phase = .opening(events)
-        logs = recovery.shards.map { ShardLog($0) }
-        segments = recovery.segments
-        active = recovery.active
-        active.ending = recovery.ending
+        logs = replay.shards.map { ShardLog($0) }
+        segments = replay.segments
+        active = replay.active
+        active.ending = replay.ending
         switch active.ending {
         case .sealed(let size): if size == spare.size { spare.adopt() }
         // A spare with a later number shows the loss too.
-        case .lost(let next) where recovery.spare?.number == next: break
+        case .lost(let next) where replay.spare?.number == next: break
         case .open, .short, .lost: disk.emit(.remove(.spareSegment), .background, .ignore)
         }
-        batches = WriteBatchesInFlight(generation: recovery.highestGeneration + 1, lastNumber: recovery.lastBatch)
+        batches = WriteBatchesInFlight(generation: replay.highestGeneration + 1, lastNumber: replay.lastBatch)
         if active.number == 0 {
             // Create the first segment before the first generation is saved. So if the identity file names a generation
             // and there are no segments, the next start knows that segments were lost.
@@ -83,13 +83,13 @@ extension NodeLog {
             disk.emit(.preallocate(.segment(active.number), bytes: UInt64(active.size)), .write, .logWrite)
             segments.note(fileSize: active.size, of: active.number)
         }
-        // Recovery may have read bytes that were only in the page cache, because the process before died before its
+        // Log replay may have read bytes that were only in the page cache, because the process before died before its
         // sync. Sync them now, before the log relies on them.
         disk.emit(.sync(.segment(active.number)), .write, .recoveredSynced)
     }
 
     mutating func startGeneration() {
-        // Everything that recovery found is durable.
+        // Everything that log replay found is durable.
         batches.synced = active.address
         active.opening = WriteBatchHeader.generationOpeningFlag
         if active.end == FileHeader.bytes { active.opening |= WriteBatchHeader.segmentOpeningFlag }
@@ -104,7 +104,7 @@ extension NodeLog {
         advanceRoll()
     }
 
-    /// The first batch of this generation is durable, and the log takes appends from now on. If recovery truncated a
+    /// The first batch of this generation is durable, and the log takes appends from now on. If log replay truncated a
     /// torn tail, this batch has overwritten the beginning of the tail, so the truncation is durable too.
     mutating func generationOpened(_ events: inout [LogEvent]) {
         guard case .opening(let found) = phase else { return }

@@ -3,7 +3,7 @@ import SuanpanFileFormats
 import SuanpanLedger
 import SuanpanWire
 
-/// Writes one run, from a memtable or from the runs of the level below.
+/// Writes one sorted run, from a memtable or from the runs of the level below.
 ///
 /// ```
 /// steps ──▶ temporary file ──▶ sync ──▶ rename ──▶ sync of the directory ──▶ the set has the run
@@ -87,7 +87,9 @@ final class RunBuild {
             build.perform(.syncDirectory) { build in
                 guard build.error == nil else { return build.state = .writing }
                 let run = Run(name, cluster: build.disk.cluster)
-                (run.header, run.filter, run.isSound) = (build.encoder.header, build.encoder.filter, true)
+                run.header = build.encoder.header
+                run.filter = build.encoder.filter
+                run.isSound = true
                 build.state = .durable(run)
             }
         }

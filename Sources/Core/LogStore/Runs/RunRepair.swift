@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanWire
 
-/// Goes through a run that is not sound, and replaces each wrong or missing block by that of a peer.
+/// Goes through a sorted run that is not sound, and replaces each wrong or missing block by that of a peer.
 ///
 /// ```
 /// read own blocks ──▶ all right ──────────────────────────────▶ next blocks ──▶ … ──▶ sync, header, sync ──▶ sound
@@ -37,20 +37,21 @@ package final class RunRepair {
         self.disk = disk
         // Somebody may have removed or replaced the file while it was open.
         for lane in [DiskOperation.Lane.read, .runs] { disk.perform(.close(.run(run.name)), lane) }
-        readOn()
+        readNextBlocks()
     }
 
-    private func readOn() {
+    private func readNextBlocks() {
         guard !run.isRetired, !hasDiskFailed else { return isOver = true }
         let blocks = next == 0 ? 0..<1 : (next..<max(next, run.header?.blocks ?? 0)).prefix(Self.blocksAtOnce)
         guard !blocks.isEmpty else { return finish() }
-        (next, isKnownToPeer) = (blocks.upperBound, false)
+        next = blocks.upperBound
+        isKnownToPeer = false
         disk.readUnchecked(blocks, of: name, .runs) { [self] slab in
             wrong = blocks.filter { !run.format.isIntact($0, in: slab.bytes, first: blocks.lowerBound) }
             ownBlocks += blocks.count - wrong.count
             guard wrong.isEmpty else { return }
             if blocks.lowerBound == 0 { run.header = RunHeader(slab.bytes, of: name, run.format) }
-            readOn()
+            readNextBlocks()
         }
     }
 
@@ -66,21 +67,23 @@ package final class RunRepair {
         fetched += right.count * RunBlocks.size
         while let start = right.first {
             let count = right.enumerated().prefix { $1 == start + $0 }.count
-            let slab = Slab(copying: Layout.slice(bytes, (start - first) * RunBlocks.size, count * RunBlocks.size))
+            let slab = Slab(copying: FileFormat.slice(bytes, (start - first) * RunBlocks.size, count * RunBlocks.size))
             if start == 0 {
-                (header, run.header) = (slab, RunHeader(slab.bytes, of: name, run.format))
+                header = slab
+                run.header = RunHeader(slab.bytes, of: name, run.format)
             } else {
                 perform(.write(.run(name), offset: UInt64(start * RunBlocks.size), [slab]))
             }
             right = right.dropFirst(count)
         }
-        if wrong.isEmpty { readOn() }
+        if wrong.isEmpty { readNextBlocks() }
     }
 
     /// No peer has the wanted blocks. The later ones are still worth a try if a peer has the run.
     package func giveUp() {
-        (wrong, isComplete) = ([], false)
-        if isKnownToPeer { readOn() } else { isOver = true }
+        wrong = []
+        isComplete = false
+        if isKnownToPeer { readNextBlocks() } else { isOver = true }
     }
 
     private func finish() {

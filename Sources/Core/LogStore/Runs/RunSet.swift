@@ -2,11 +2,11 @@ import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanLedger
 
-/// The runs of one shard and one kind. It decides which of them count, and which to write, merge and remove.
+/// The sorted runs of one shard and one kind. It decides which of them count, and which to write, merge and remove.
 ///
 /// Runs are aligned, so two of them either lie apart, or one contains the other.
 package final class RunSet {
-    /// What of the ledger decides which runs are needed.
+    /// The values of the ledger that decide which sorted runs are needed.
     private struct Position: Equatable {
         /// Runs that end here or earlier have expired. Those that end at `firstFiltered` or earlier need no filter.
         var firstKept = Ordinal.zero
@@ -36,12 +36,13 @@ package final class RunSet {
     private(set) var runs: [Run] = []
     private var position = Position()
     private var isChanged = true
-    /// The sound runs that count, and the kept ordinals that they do not cover. Both ascend.
+    /// The sorted runs that are sound and belong to the ledger's history, and the kept ordinals that they do not cover.
+    /// Both ascend.
     private(set) var sound: [Run] = []
     private var gaps: [Range<Ordinal>] = []
-    /// The other runs that count. Their intact blocks are used in the gaps.
+    /// The sorted runs of the ledger's history that are not sound. Their intact blocks are used in the gaps.
     private var damaged: [Run] = []
-    /// They cover the kept ordinals up to `end`, the newest first.
+    /// These spans cover the kept ordinals up to `end`, the newest first.
     private(set) var spans: [Span] = []
     private(set) var searched: [Run] = []
     /// For each level, the run that is being written, its size, and when the next may begin after a failure.
@@ -118,14 +119,22 @@ package final class RunSet {
     /// Begins no further run.
     func stop() {
         precondition(!isBuilding, "a run is being written")
-        (groups, unwritten, backlog) = (groups.map { _ in [] }, [], 0)
+        groups = groups.map { _ in [] }
+        unwritten = []
+        backlog = 0
     }
 
     /// Removes all runs, and forgets the ledger.
     func discard() {
         for run in runs { retire(run) }
-        (runs, sound, damaged, gaps, spans, searched) = ([], [], [], [], [], [])
-        (position, isChanged) = (Position(), true)
+        runs = []
+        sound = []
+        damaged = []
+        gaps = []
+        spans = []
+        searched = []
+        position = Position()
+        isChanged = true
     }
 
     // MARK: Which runs count
@@ -152,7 +161,8 @@ package final class RunSet {
             firstKept: ledger.firstKept(kind), firstFiltered: kind == .ids ? ledger.firstOfOpenDays : .zero,
             end: memtables[memtables.count - 1].from, logged: logged)
         guard isChanged || current != position else { return }
-        (position, isChanged) = (current, false)
+        position = current
+        isChanged = false
         select(digests: Dictionary(uniqueKeysWithValues: memtables.map { ($0.from, $0.startDigest) }))
         unwritten = memtables.dropLast().map {
             ($0, RunName(kind, shard, $0.from..<$0.from + runRecords, digest: $0.digest))
@@ -172,10 +182,13 @@ package final class RunSet {
     private func select(digests: [Ordinal: UInt64]) {
         var digests = digests
         runs.sort { ($1.name.to, $0.name.from, $0.name.digest) < ($0.name.to, $1.name.from, $1.name.digest) }
-        (sound, damaged, gaps) = ([], [], [])
+        sound = []
+        damaged = []
+        gaps = []
         var covered = end
         for run in runs where run.name.to <= end {
-            let (name, digest) = (run.name, digests[run.name.to])
+            let name = run.name
+            let digest = digests[run.name.to]
             if name.to <= position.firstKept || digest ?? name.digest != name.digest || name.to > covered {
                 retire(run)
                 continue
@@ -205,7 +218,8 @@ package final class RunSet {
     }
 
     private func findSpans() {
-        (spans, searched) = ([], [])
+        spans = []
+        searched = []
         func add(_ run: Run?, _ ordinals: Range<Ordinal>) {
             if let run, let header = run.header {
                 if run.name.to <= position.firstFiltered { run.filter = nil }
@@ -241,7 +255,8 @@ package final class RunSet {
     private func findGroups() {
         groups = Array(repeating: [], count: options.levels)
         for first in sound.indices.dropLast(options.fanIn - 1) {
-            let (name, group) = (sound[first].name, sound[first..<first + options.fanIn])
+            let name = sound[first].name
+            let group = sound[first..<first + options.fanIn]
             // After a crash, a run counts only if the log reaches its end. Its inputs are gone by then.
             guard name.from.rawValue % UInt64(name.span * options.fanIn) == 0,
                 name.from + name.span * options.fanIn <= position.logged,

@@ -12,12 +12,12 @@ final class SegmentTable {
     static func records(in bytes: UnsafeRawBufferPointer) -> [RecordHeader]? {
         guard bytes.count % RecordHeader.size == 0 else { return nil }
         let records = stride(from: 0, to: bytes.count, by: RecordHeader.size).compactMap {
-            RecordHeader(Layout.slice(bytes, $0, RecordHeader.size))
+            RecordHeader(FileFormat.slice(bytes, $0, RecordHeader.size))
         }
         return records.count == bytes.count / RecordHeader.size ? records : nil
     }
 
-    /// Adds the next record in log order.
+    /// Adds the next log record in log order.
     func add(_ record: RecordHeader, slot: Int) {
         switch record.kind {
         case .entry, .repair:

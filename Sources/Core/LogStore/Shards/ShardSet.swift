@@ -18,11 +18,11 @@ struct ShardSet: Sendable {
 
 extension ShardSet {
     init(_ bytes: UnsafeRawBufferPointer, _ offset: Int) {
-        for i in 0..<5 { words[i] = Layout.load(bytes, offset + 8 * i) }
+        for i in 0..<5 { words[i] = FileFormat.load(bytes, offset + 8 * i) }
     }
 }
 
-/// The position of each shard in the log's list of shards. It is an array because every record needs this look-up.
+/// The position of each shard in the log's list of shards. It is an array because every log record needs this look-up.
 struct ShardSlots {
     let count: Int
     private var slots: [Int?]

@@ -3,7 +3,7 @@ import SuanpanFileFormats
 import SuanpanRaft
 import SuanpanWire
 
-/// What a record says. The log contains the raw values, so they never change.
+/// What a log record says. The log contains the raw values, so they never change.
 enum RecordKind: UInt8 {
     /// The next entry of a shard.
     case entry = 1
@@ -16,11 +16,11 @@ enum RecordKind: UInt8 {
     /// A new copy of an entry that could not be read, or an entry below the log's start that this node never had. A
     /// repair does not truncate the log.
     case repair = 5
-    /// Records of the shard were lost near this offset. Only segment tables contain this kind.
+    /// Log records of the shard were lost near this offset. Only segment tables contain this kind.
     case lost = 6
 }
 
-/// The 64 bytes that describe one record. A batch contains them, and so does the table of the segment.
+/// The 64 bytes that describe one log record. A batch contains them, and so does the table of the segment.
 struct RecordHeader {
     static let size = 64
 
@@ -74,28 +74,28 @@ struct RecordHeader {
     /// The kind of the entry, for an entry record or a repair record.
     var entryKind: EntryKind { EntryKind(rawValue: detail & ~Self.unreadableBit) ?? .data }
     var isEntry: Bool { kind == .entry || kind == .repair }
-    /// Whether recovery needs the payload. This is true if the payload is a membership.
+    /// Whether log replay needs the payload. This is true if the payload is a membership.
     var wantsPayload: Bool { kind == .logStart || isEntry && entryKind == .configuration }
 }
 
 extension RecordHeader {
     /// Reads a header. Returns `nil` if the checksum is wrong, or if the format does not know a value.
     init?(_ bytes: UnsafeRawBufferPointer) {
-        guard bytes.count == Self.size, let kind = RecordKind(rawValue: bytes[0]), Layout.isIntact(bytes) else {
+        guard bytes.count == Self.size, let kind = RecordKind(rawValue: bytes[0]), FileFormat.isIntact(bytes) else {
             return nil
         }
         self.kind = kind
         detail = bytes[1]
-        shard = Layout.id(bytes, 2)
-        payloadLength = Layout.load(bytes, 4)
-        payloadOffset = Layout.load(bytes, 8)
-        payloadChecksum = Layout.load(bytes, 12)
-        term = Layout.id(bytes, 16)
-        index = Layout.id(bytes, 24)
-        batch = Layout.load(bytes, 32)
-        extra = Layout.load(bytes, 40)
-        previousTerm = Layout.load(bytes, 48)
-        recordCount = Layout.load(bytes, 56)
+        shard = FileFormat.id(bytes, 2)
+        payloadLength = FileFormat.load(bytes, 4)
+        payloadOffset = FileFormat.load(bytes, 8)
+        payloadChecksum = FileFormat.load(bytes, 12)
+        term = FileFormat.id(bytes, 16)
+        index = FileFormat.id(bytes, 24)
+        batch = FileFormat.load(bytes, 32)
+        extra = FileFormat.load(bytes, 40)
+        previousTerm = FileFormat.load(bytes, 48)
+        recordCount = FileFormat.load(bytes, 56)
         guard Int(shard.rawValue) < ShardSet.capacity else { return nil }
     }
 

@@ -11,7 +11,7 @@ struct MapDrawing {
     /// If there are more shards, a node has their number instead of squares.
     private static let mostSquares = 24
     private static let columns = 7
-    /// From one square to the next.
+    /// The distance from one square to the next.
     private static let pitch = 9.0
 
     let snapshot: ClusterSnapshot
@@ -19,7 +19,7 @@ struct MapDrawing {
     /// The links with an injected partition.
     let cut: Set<[NodeID]>
     let layout: MapLayout
-    /// By leader; 0 = no leader.
+    /// The Raft groups, keyed by the node that leads them; 0 = no leader.
     private let groups: [NodeID: [ClusterStatus.Group]]
     private let hasSquares: Bool
 
@@ -83,7 +83,8 @@ struct MapDrawing {
     // MARK: - Nodes
 
     private func circle(of node: ClusterStatus.Node, at position: MapLayout.Point) -> Markup {
-        let (problem, change) = (problem(of: node), change(of: node))
+        let problem = problem(of: node)
+        let change = change(of: node)
         let led = groups[node.id] ?? []
         let task = led.isEmpty ? "leads no shard" : "leads \(led.named)"
         let name = "node \(node.id)"
@@ -108,7 +109,8 @@ struct MapDrawing {
         let width = Double(min(led.count, Self.columns)) * Self.pitch - 2
         let squares = led.enumerated().map { number, group -> Markup in
             let (row, column) = number.quotientAndRemainder(dividingBy: Self.columns)
-            let (x, y) = (Double(column) * Self.pitch - width / 2, MapLayout.radius + 8 + Double(row) * Self.pitch)
+            let x = Double(column) * Self.pitch - width / 2
+            let y = MapLayout.radius + 8 + Double(row) * Self.pitch
             let cssClass = group.id == .directory ? "shard directory" : "shard"
             return """
                 <rect class='\(cssClass)' x='\(x)' y='\(y)' width='7' height='7'>\

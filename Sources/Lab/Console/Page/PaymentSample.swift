@@ -25,21 +25,22 @@ package struct PaymentSample: Sendable {
     private static let mostPayments = 12
     private static let shownBanks = 4
     /// Between two polls, so many requests of so many banks are kept.
-    private static let (keptRequests, keptBanks) = (4, 50)
+    private static let keptRequests = 4
+    private static let keptBanks = 50
     /// Half of the usual response timeout.
     private static let slowMs = 500.0
 
     /// The newest first.
-    private var latest: [FeedLine] = []
-    private var requests: [ParticipantID: [FeedLine]] = [:]
+    private var latest: [PaymentNotification] = []
+    private var requests: [ParticipantID: [PaymentNotification]] = [:]
     private var responses: [ParticipantID: [Response]] = [:]
     /// How many authorisation requests to each bank all samples have had.
     private var seen: [ParticipantID: Int] = [:]
 
     package init() {}
 
-    package mutating func add(_ lines: [FeedLine]) {
-        var ended: [FeedLine] = []
+    package mutating func add(_ lines: [PaymentNotification]) {
+        var ended: [PaymentNotification] = []
         for line in lines where line.payment.kind?.isPayment == true {
             guard line.decision.outcome == .reserved else {
                 ended.append(line)
@@ -58,31 +59,31 @@ package struct PaymentSample: Sendable {
     }
 
     /// The authorisation requests whose outcomes are wanted. They go back to `resolve`.
-    package mutating func takeRequests() -> [FeedLine] {
+    package mutating func takeRequests() -> [PaymentNotification] {
         defer { requests = [:] }
         return Array(requests.values.joined())
     }
 
-    package mutating func resolve(_ requests: [FeedLine], _ decisions: [Decision], now: WallTime) {
+    package mutating func resolve(_ requests: [PaymentNotification], _ decisions: [Decision], now: WallTime) {
         for (request, end) in zip(requests, decisions) where end.status == .decided {
             guard let outcome = end.outcome, outcome != .voided else { continue }
             if outcome == .reserved {
                 add([request])
             } else {
                 let micros = Double(end.ledgerTime.rawValue) - Double(request.decision.ledgerTime.rawValue)
-                note(FeedLine(end, request.payment), outcome.isSilence ? nil : micros / 1e3)
+                note(PaymentNotification(end, request.payment), outcome.isSilence ? nil : micros / 1e3)
             }
         }
         let oldest = Double(max(now, latest.first?.decision.ledgerTime ?? now).rawValue) - Traffic.seconds * 1e6
         responses = responses.mapValues { $0.filter { Double($0.time.rawValue) > oldest } }.filter { !$0.value.isEmpty }
     }
 
-    private mutating func note(_ line: FeedLine, _ milliseconds: Double?) {
+    private mutating func note(_ line: PaymentNotification, _ milliseconds: Double?) {
         guard let bank = line.payment.authoriser else { return }
         responses[bank, default: []].append((line.decision.ledgerTime, milliseconds))
     }
 
-    /// Those with a problem first, then the busiest.
+    /// The banks: the ones with a problem first, then the busiest.
     private var banks: [Bank] {
         responses.map { id, all in
             let times = all.compactMap(\.milliseconds)
@@ -109,7 +110,8 @@ package struct PaymentSample: Sendable {
 
                 """
         }
-        let (offline, slow) = (banks.count { $0.rank == 0 }, banks.count { $0.rank == 1 })
+        let offline = banks.count { $0.rank == 0 }
+        let slow = banks.count { $0.rank == 1 }
         let sum = "\(banks.count.counted("bank")) in the sample: \(offline.grouped) offline, \(slow.grouped) slow."
         return "\(Markup.table(["bank", "state"], numbers: ["median response", ""], rows))<p class='soft'>\(sum)</p>\n"
     }
@@ -117,7 +119,8 @@ package struct PaymentSample: Sendable {
     package func payments(_ names: [ParticipantID: String]) -> Markup {
         guard !latest.isEmpty else { return "<p class='soft'>There is no payment yet.</p>\n" }
         let rows = latest.map { line -> Markup in
-            let (payment, outcome) = (line.payment, line.decision.outcome)
+            let payment = line.payment
+            let outcome = line.decision.outcome
             let id = payment.id.description
             return """
                 <tr data-key='\(id)'><td><button class='link' data-trace='\(id)' title='Trace \(id)'>\

@@ -120,7 +120,7 @@ actor ConsoleWatch {
         } while (try? await Task.sleep(for: limits.clearingInterval)) != nil
     }
 
-    private func receive(_ lines: [FeedLine]) -> Bool {
+    private func receive(_ lines: [PaymentNotification]) -> Bool {
         state.sample.add(lines)
         room -= lines.count
         return room > 0
@@ -142,7 +142,8 @@ actor ConsoleWatch {
             } catch {
                 state.events.add(.bad, Task.isCancelled ? "load stopped" : "load failed: \(error.shown)")
             }
-            (load, state.load) = (nil, nil)
+            load = nil
+            state.load = nil
         }
     }
 

@@ -9,7 +9,7 @@ import SuanpanWorkload
 
 /// Watches payments, and sends some.
 extension ClusterSource {
-    /// So many records of each shard are read again for a page that has just opened.
+    /// How many records of each shard are read again for a page that has just opened.
     private static let recentRecords: UInt64 = 20
 
     package nonisolated func meters() async throws -> [NodeID: NodeMeters] {
@@ -17,7 +17,9 @@ extension ClusterSource {
         return pages.mapValues { NodeMeters($0) }
     }
 
-    package nonisolated func follow(withRecent: Bool, _ receive: @Sendable ([FeedLine]) async -> Bool) async throws {
+    package nonisolated func follow(withRecent: Bool, _ receive: @Sendable ([PaymentNotification]) async -> Bool)
+        async throws
+    {
         let client = try await subscriber()
         let filter: FeedFilter = [.instructed, .authorisations]
         var silent = Set(client.clearingShards)

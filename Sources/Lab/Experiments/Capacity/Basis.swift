@@ -4,7 +4,7 @@ import SuanpanText
 /// The rates on which a forecast rests. Where the run has no exact one, a cautious one takes its place, with a remark.
 struct Basis: Sendable {
     let survival: PlanRequirements.Survival
-    /// Those of the measured cluster, or more if it cannot survive the loss.
+    /// The replicas and cities of the measured cluster, or more if that cluster cannot survive the loss.
     private(set) var replicas: Int
     private(set) var cities: Int
     /// Payments per second that a measured node takes after the loss: as a replica of all its shards together, and as
@@ -14,13 +14,16 @@ struct Basis: Sendable {
     private(set) var remarks: [(verdict: Verdict, text: String)] = []
 
     init(_ record: PlanRecord, _ requirements: PlanRequirements) {
-        let (cluster, slo) = (record.cluster, record.slo)
+        let cluster = record.cluster
+        let slo = record.slo
         let losses: [PlanRequirements.Survival] = [.city, .node]
         let worst = losses.first { $0.isPossible(replicas: cluster.replicas, cities: cluster.cities) }
         survival = requirements.survive ?? worst ?? .nothing
-        (replicas, cities) = (cluster.replicas, cluster.cities)
+        replicas = cluster.replicas
+        cities = cluster.cities
         if !survival.isPossible(replicas: replicas, cities: cities), let remedy = survival.remedies.first {
-            (replicas, cities) = (remedy.replicas, max(remedy.cities, cities))
+            replicas = remedy.replicas
+            cities = max(remedy.cities, cities)
             remark(
                 .unknown,
                 "No number of machines survives \(survival.name) with the measured \(cluster.text). So the forecast "
@@ -47,7 +50,7 @@ struct Basis: Sendable {
 
     private mutating func remark(_ verdict: Verdict, _ text: String) { remarks.append((verdict, text.sentence)) }
 
-    /// Of the whole measured cluster. `nil` = not even its maximum throughput is known.
+    /// The capacity of the entire measured cluster. `nil` = not even its maximum throughput is known.
     private mutating func capacity(_ record: PlanRecord) -> Double? {
         var rate = record.search(.nothing).flatMap { lowEnd(of: $0, record) }
         if rate == nil, let half = record.references.min().map({ $0 / 2 }) {
@@ -73,7 +76,8 @@ struct Basis: Sendable {
 
     /// The least that a search has shown. `nil` = no trial has passed for certain.
     private mutating func lowEnd(of search: PlanRecord.Search, _ record: PlanRecord) -> Double? {
-        let (found, slo) = (search.found, record.slo.name)
+        let found = search.found
+        let slo = record.slo.name
         let state = search.loss == .nothing ? "" : "after \(survival.name), "
         let flaw = record.flaw(of: found)
         let rate = flaw == nil ? found.rate : found.range.lowerBound / record.noise

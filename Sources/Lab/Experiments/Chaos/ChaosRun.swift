@@ -19,7 +19,7 @@ import SuanpanWorkspace
 /// RUN/cluster/         the cluster of the run, if it has one of its own
 /// ```
 package struct ChaosRun: Sendable {
-    /// As messages and commands name it.
+    /// The run's directory, spelled as messages and suggested commands show it.
     package let directory: String
     /// After these verdicts, journal and cluster stay.
     package var keeps = Set(Verdict.allCases).subtracting([.valid])
@@ -50,7 +50,8 @@ package struct ChaosRun: Sendable {
         try FileStore.makeDirectory(directory)
         // This removes only an empty directory.
         defer { rmdir(directory) }
-        let (own, log) = (Workspace(path: "\(directory)/cluster"), log)
+        let own = Workspace(path: "\(directory)/cluster")
+        let log = log
         let scenario = try await scenario.withMeasuredRate(in: scenario.cluster == nil ? existing : own, log: log)
         if let shape = scenario.cluster { log("making a cluster of \(shape.nodes) nodes in \(own.root)") }
         let testbed =
@@ -58,14 +59,15 @@ package struct ChaosRun: Sendable {
             ? try await Testbed.attach(to: existing) { log("    \($0)") }
             : try await Testbed.start(for: scenario, in: own) { log("    \($0)") }
         var experiment = Experiment(scenario, on: testbed)
-        (experiment.journal, experiment.checksBooks) = (journal, true)
+        experiment.journal = journal
+        experiment.checksBooks = true
         experiment.progress = { log($0.text) }
         do {
             log(LoadInterval.heading)
             var record = try await experiment.run()
             record.ignoresTimes = ignoresTimes
             let verdict = try write(&record, flag: testbed.isOwn ? "" : existing.dirOption)
-            // That a run was interrupted is no reason to keep it.
+            // An interruption alone is no reason to keep the run's journal and cluster.
             let isKept = keeps.contains(record.interrupted && verdict != .failed ? .valid : verdict)
             await end(testbed, keeping: isKept)
             return record

@@ -10,7 +10,9 @@ extension Evaluation {
     /// The usual limits hold only while a shard has its quorum, and not for a load that is meant to be too high.
     struct Service {
         /// The usual limits: of an outage and of the p99 in seconds, and of the availability in percent.
-        static let (outage, p99, availability) = (5.0, 5.0, 99.0)
+        static let outage = 5.0
+        static let p99 = 5.0
+        static let availability = 99.0
 
         let run: RunRecord
         let rows: [Row]
@@ -96,7 +98,7 @@ extension Evaluation {
                 }
         }
 
-        /// The limits that the scenario sets for a kind of fault. Where shards may stop for good, they do not hold.
+        /// The limits that the scenario sets for a kind of fault. Where shards may stop permanently, they do not hold.
         private func missedLimits(_ row: Row) -> [Finding] {
             guard let limit = run.scenario.limits[row.kind], row.fault.failure == nil, !run.scenario.mayStop else {
                 return []

@@ -33,7 +33,8 @@ extension ReportPage {
         let agree = audit.flatMap { $0.verdict == .unknown ? nil : $0.verdict == .valid }
         let isLive = run.interrupted ? nil : run.lastingOutage == nil
         let gateways = (run.scenario.gateways == nil ? [] : GatewayCheck.Invariant.allCases).map { invariant in
-            let (check, sent) = (run.gateways, run.gateways?.sent ?? 0)
+            let check = run.gateways
+            let sent = run.gateways?.sent ?? 0
             return row(
                 "Gateways: \(invariant.text).", sent.counted("id"), check.map { $0.violations[invariant] == nil })
         }
@@ -63,7 +64,7 @@ extension ReportPage {
             "Clocks of several machines. All nodes read the same clock, apart from the clock faults of this run.",
             "The capacity of separate machines. When a node was down, the others had its share of the CPU.",
         ]
-        // The others are about one machine.
+        // The last three gaps apply only if all nodes run on one machine.
         if run.confirmation != nil { gaps.removeLast(3) }
         if !missing.isEmpty {
             gaps.append("Faults of these kinds: \(missing.map(\.rawValue).joined(separator: ", ")).")

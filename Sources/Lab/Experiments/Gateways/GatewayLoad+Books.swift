@@ -15,7 +15,8 @@ extension GatewayLoad {
     func closeBooks(processes: Int) async throws -> GatewayBooks {
         isSending = false
         try await senders?.value
-        let (orders, lanes) = (orders, 16)
+        let orders = orders
+        let lanes = 16
         try await withThrowingDiscardingTaskGroup { group in
             for lane in 0..<lanes {
                 group.addTask {
@@ -75,7 +76,8 @@ extension Workspace {
 }
 
 extension UnsafeRawBufferPointer {
-    /// It is quick on the zeros of a preallocated log, of which each node has hundreds of megabytes.
+    /// Searches the bytes for a text. The search is quick on the zeros of a preallocated log, of which each node has
+    /// hundreds of megabytes.
     fileprivate func contains(text: String) -> Bool {
         let wanted = Array(text.utf8)
         guard let start = baseAddress else { return false }

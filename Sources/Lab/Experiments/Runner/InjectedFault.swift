@@ -11,13 +11,13 @@ import SuanpanWorkspace
 struct InjectedFault {
     let active: ActiveFault
     var record: RunRecord.Fault
-    /// What it has broken has caught up, or had no more time for it.
+    /// Whether everything that the fault has broken has caught up, or has run out of time to do so.
     var isOver = false
     /// The last window that the fault has kept from being settled.
     var heldWindow = WindowID.zero
     /// The most that the counters of its nodes have grown, by what they count.
     private var counted: [String: UInt64] = [:]
-    /// Its nodes and processes just before the fault.
+    /// The state of the nodes and processes just before the fault.
     private let before: [ClusterStatus.Node]
     private let processes: [ChildStatus]
 
@@ -110,7 +110,8 @@ struct InjectedFault {
     /// Notes how much a counter of the nodes has grown. A node that has started again counts from zero.
     private mutating func count(_ counter: KeyPath<NodeFaultReport, UInt64>, _ what: String, _ status: ClusterStatus) {
         let growth = zip(before, now(status)).reduce(UInt64(0)) { sum, node in
-            let (old, new) = (node.0.faults?[keyPath: counter] ?? 0, node.1.faults?[keyPath: counter] ?? 0)
+            let old = node.0.faults?[keyPath: counter] ?? 0
+            let new = node.1.faults?[keyPath: counter] ?? 0
             return sum + (new >= old ? new - old : new)
         }
         if growth > counted[what] ?? 0 { counted[what] = growth }

@@ -9,7 +9,7 @@ import SuanpanWire
 import SuanpanWorkload
 import SuanpanWorkspace
 
-/// Those who use the cluster beside the load: banks, the settlement agent, and subscribers. Banks and agent have
+/// The parties that use the cluster beside the load: banks, the settlement agent, and subscribers. Banks and agent have
 /// processes of their own, so that their CPU time stands apart, and so that they can fail.
 final class Parties {
     let feeds = FeedMeter()
@@ -130,7 +130,8 @@ final class Parties {
     /// `nil` if nobody keeps books, or if some payment may still be open.
     func closeBooks(after run: RunRecord) async throws -> BookCheck? {
         guard let bookkeeper, run.lastingOutage == nil, !run.interrupted, run.unknown == 0 else { return nil }
-        let (bureaus, settles) = (readers, scheduled != nil)
+        let bureaus = readers
+        let settles = scheduled != nil
         return try await cancelWhenGracefulShutdown { try await bookkeeper.close(bureaus: bureaus, settles: settles) }
     }
 

@@ -7,7 +7,7 @@ import SuanpanGrowth
 import SuanpanSupervisor
 import SuanpanText
 
-/// The life of a fault: it begins, it ends, and it is over when what it has broken has caught up.
+/// The life cycle of a fault: it begins, it ends, and it is over when what it has broken has caught up.
 extension Run {
     func begin(_ step: Scenario.Step) async throws {
         endBaseline()
@@ -71,7 +71,8 @@ extension Run {
         guard !open.isEmpty else { return }
         for position in open { await collectEvidence(position) }
         do {
-            // After an interruption, a cluster of the run's own only stops. That ends its faults, and starts no node.
+            // After an interruption, a cluster made for this run is stopped instead of healed. Stopping ends its faults
+            // without starting any node.
             if !record.interrupted || !testbed.isOwn { try await supervisor.heal() }
             for position in open { noteEnd(position) }
         } catch {
@@ -81,7 +82,8 @@ extension Run {
 
     /// Finds out whether a fault is over.
     func watch(_ position: Int, _ sample: ClusterSampler.Sample) async throws {
-        let (fault, active) = (faults[position].record, faults[position].active)
+        let fault = faults[position].record
+        let active = faults[position].active
         let isRestart = fault.kind == .restart
         if isRestart, fault.end == nil, try await !supervisor.faults().contains(where: { $0.number == active.number }) {
             return noteEnd(position)
@@ -162,7 +164,8 @@ extension Run {
 
     /// Tells the load which banks and quorums the faults have stopped now.
     func updateExcuses() {
-        let (lasting, status) = (faults.filter(\.lasts).map(\.active), sampler.last.status)
+        let lasting = faults.filter(\.lasts).map(\.active)
+        let status = sampler.last.status
         let stopped = status.shardsWithoutQuorum(during: lasting)
         load.excuses.update(stoppedBanks: lasting.stoppedBanks, shardsWithoutQuorum: stopped)
         for shard in status.shards.map(\.id) {

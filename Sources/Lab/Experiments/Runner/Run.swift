@@ -20,7 +20,7 @@ final class Run {
         let begin: Double
         /// What each shard had accepted by then, by its number.
         let accepted: [UInt64]
-        var isWhole = false
+        var hasBecomeHealthy = false
         var isOver = false
 
         /// The shards that have accepted payments before, and none since the beginning of this time.
@@ -48,7 +48,9 @@ final class Run {
     var logs: [(node: NodeID, lines: NodeLogs)] = []
     private var hasBaseline = false
     private var recovery: Recovery?
-    private var (seenSample, seenTenths, reportedSeconds) = (0.0, 0, 0)
+    private var seenSample = 0.0
+    private var seenTenths = 0
+    private var reportedSeconds = 0
 
     var testbed: Testbed { experiment.testbed }
     var supervisor: SupervisorClient { experiment.testbed.supervisor }
@@ -56,7 +58,8 @@ final class Run {
 
     /// Starts the load, and returns when its warm-up is over.
     init(_ experiment: Experiment, _ parties: Parties) async throws {
-        let (scenario, testbed) = (experiment.scenario, experiment.testbed)
+        let scenario = experiment.scenario
+        let testbed = experiment.testbed
         self.experiment = experiment
         self.parties = parties
         timeline = RunTimeline(scenario.steps)
@@ -99,7 +102,7 @@ final class Run {
             await sampler.run(every: .milliseconds(isQuiet ? 1_000 : 100), testbed, clock)
         }
         defer { sampling.cancel() }
-        // If it fails, the restore says what the backup lacks.
+        // If the backup fails, the restore says what the backup lacks.
         if scenario.hasBackup { try FileStore.removeAll(testbed.backup) }
         let service = scenario.hasBackup ? BackupService(testbed.workspace, target: testbed.backup) : nil
         let backup = Task { try await service?.run { _ in } }
@@ -143,7 +146,8 @@ final class Run {
         return clock.now >= wanted.seconds ?? 0 && load.accepted >= wanted.payments ?? 0
     }
 
-    /// From now on, payments are late that take longer than 20 ms, and twice as long as the slow ones until now.
+    /// Ends the baseline. From now on, a payment is late if it exceeds the experiment's limit: by default twice the
+    /// baseline's median p99, and at least 20 ms.
     func endBaseline() {
         guard !hasBaseline else { return }
         hasBaseline = true
@@ -195,10 +199,11 @@ final class Run {
         defer { recovery = state }
         guard !state.isOver else { return true }
         let silent = state.silentShards(load.acceptedByShard)
-        let (sample, seconds) = (sampler.last, clock.now - state.begin)
+        let sample = sampler.last
+        let seconds = clock.now - state.begin
         let isHealthy = sample.time > state.begin && sample.status.isOperational
-        state.isWhole = state.isWhole || isHealthy && silent.isEmpty && faults.allSatisfy(\.isOver)
-        guard state.isWhole else {
+        state.hasBecomeHealthy = state.hasBecomeHealthy || isHealthy && silent.isEmpty && faults.allSatisfy(\.isOver)
+        guard state.hasBecomeHealthy else {
             if seconds > Self.timeout { noteOutage(silent) }
             return false
         }

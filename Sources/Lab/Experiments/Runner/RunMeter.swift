@@ -7,14 +7,17 @@ struct RunMeter {
     private let testbed: Testbed
     /// The first and the newest reading of each process. A node that starts again is another process.
     private var readings: [(name: String, pid: Int32, first: ProcessUse, last: ProcessUse)] = []
-    private var (own, host, throttledSeconds) = (ProcessUse(), HostTime(), 0.0)
+    private var own = ProcessUse()
+    private var host = HostTime()
+    private var throttledSeconds = 0.0
 
     init(_ testbed: Testbed) {
         self.testbed = testbed
     }
 
     mutating func begin() async throws {
-        (own, host) = (.own, Host.time)
+        own = .own
+        host = Host.time
         await read(try await testbed.supervisor.children())
         for position in readings.indices { readings[position].first = readings[position].last }
         throttledSeconds = try await testbed.status().cpuLimit?.throttledSeconds ?? 0
@@ -39,7 +42,7 @@ struct RunMeter {
         }
     }
 
-    /// For a node on another machine. If it has used less than before, it has started again.
+    /// Notes the resource use of a node on another machine. Counters that have fallen mean that it has restarted.
     private mutating func read(_ node: NodeID, _ use: ProcessUse) {
         let name = Child.node(node).name
         guard let earlier = readings.lastIndex(where: { $0.name == name }),

@@ -7,7 +7,8 @@ import SuanpanWorkspace
 /// The payments that a cluster gets before its load, and the first answers to a sample of them.
 struct StoredPayments {
     /// The sample is spread over so many parts of the payments, and has so many of each.
-    private static let (parts, sampled) = (20, 500)
+    private static let parts = 20
+    private static let sampled = 500
 
     private let workspace: Workspace
     private let identity: ClientIdentity
@@ -23,7 +24,8 @@ struct StoredPayments {
         let payments = NumberedPayments(population, day: try await client.payableDay(of: ShardID(1)), ascending: 0..<0)
         for part in 0..<Self.parts {
             let numbers = count * part / Self.parts..<count * (part + 1) / Self.parts
-            let (first, rest) = (numbers.prefix(Self.sampled).map(payments.payment), numbers.dropFirst(Self.sampled))
+            let first = numbers.prefix(Self.sampled).map(payments.payment)
+            let rest = numbers.dropFirst(Self.sampled)
             for (payment, completion) in zip(first, try await client.submit(first, within: .seconds(Run.timeout))) {
                 guard case .decided(let decision) = completion.result, decision.outcome == .accepted else {
                     throw Failure(.experiment, "a payment to be stored was not accepted: \(completion.result)")

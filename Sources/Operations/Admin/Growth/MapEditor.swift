@@ -53,7 +53,8 @@ package struct MapEditor: Sendable {
             census = try await self.census()
             return false
         }
-        let (map, ports) = (census.map, PortReservation())
+        let map = census.map
+        let ports = PortReservation()
         func plan(_ edit: MapEdit, _ preview: Preview? = nil) -> GrowthPlan {
             GrowthPlan(
                 change: change, edit: edit, isUnderWay: preview == nil, before: map,
@@ -72,7 +73,7 @@ package struct MapEditor: Sendable {
             edit = .add(try workspace.complete(wanted, in: map, ports: ports), rebalance: rebalance)
         case .decommission(let nodes):
             edit = .decommission(nodes)
-            // Of the nodes of an interrupted command, some may be gone by now.
+            // When an interrupted command is repeated, some of its nodes may already have left the map.
             let left = nodes.filter { map.topology.node($0) != nil || map.incarnation(of: $0) == .zero }
             if left.allSatisfy(map.leaving.contains) { return plan(edit) }
         case .keep(let nodes): edit = .keep(nodes)
@@ -130,7 +131,7 @@ package struct MapEditor: Sendable {
             for node in plan.added { try await requireEmpty(node, isStarting: plan.started.contains(node)) }
             try await send(plan)
         } catch {
-            // The map may still get the nodes.
+            // After a timeout, the edit may still add the nodes to the map.
             if (error as? Failure)?.code == .timeout { throw error }
             for (node, hadCertificate) in made {
                 try? await admin.processes?.retire(node)
@@ -189,7 +190,7 @@ package struct MapEditor: Sendable {
 
     // MARK: - Progress
 
-    /// Waits until a change has had its whole effect: new nodes have joined, replicas have moved, and the supervisor has
+    /// Waits until a change has had its full effect: new nodes have joined, replicas have moved, and the supervisor has
     /// stopped dropped nodes. It also waits while the directory is unavailable. A cancellation ends only the wait.
     ///
     /// - Parameter report: is called about four times a second.
@@ -207,7 +208,8 @@ package struct MapEditor: Sendable {
                     var now = GrowthProgress(census, since: first.map { ($0.progress, .now - $0.at) })
                     if now.blockers.isEmpty { first = first ?? (now, .now) }
                     if let absent = plan.added.first(where: { census.report(of: $0.id) == nil }) {
-                        (now.blockers, now.secondsLeft) = (["node \(absent.id) has not joined yet"], nil)
+                        now.blockers = ["node \(absent.id) has not joined yet"]
+                        now.secondsLeft = nil
                     }
                     report(now)
                 }

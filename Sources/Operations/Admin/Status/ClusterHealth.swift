@@ -71,7 +71,9 @@ extension ClusterStatus {
     /// the nodes must not wait for those too: a full table or a ledger time that is ahead may last for hours.
     package var isOperational: Bool {
         var status = self
-        (status.banks, status.gateways, status.isCardLinkReady) = (nil, nil, nil)
+        status.banks = nil
+        status.gateways = nil
+        status.isCardLinkReady = nil
         status.blockers = blockers?.filter(\.reason.kind.stopsShard)
         return status.health.level == .healthy
     }
@@ -176,7 +178,7 @@ extension ClusterStatus {
 
     /// One line for each kind of blocker.
     private var blockerReasons: [String] {
-        // If one shard is unavailable, all others wait for its credits. That says nothing new.
+        // If one shard is unavailable, all others wait for its credits. Such consequences are not reported.
         let hasCause = !leaderless.isEmpty || !blockedShards.isEmpty || stoppedCredits != nil
         let consequences: [Blocker.Kind] = hasCause ? [.creditsDelayed, .windowNotClosing] : []
         return (blockers ?? []).filter { !consequences.contains($0.reason.kind) }.map { blocked in

@@ -22,14 +22,14 @@ extension ClusterStatus {
             package var share: Double
         }
 
-        /// Those that are under way.
+        /// The moves that are under way.
         package var moves: [Move]
         /// The nodes that are being decommissioned.
         package var leaving: [NodeID]
         /// The nodes that nobody has heard for `deadAfter`.
         package var dead: [NodeID]
         package var isRebalancing: Bool
-        /// Also of the moves that have not begun.
+        /// The progress of all moves, including moves that have not begun.
         package var progress: GrowthProgress
 
         /// `nil` if nothing moves or waits, and no node is dead.
@@ -40,13 +40,14 @@ extension ClusterStatus {
                     shard: $0.move.shard, from: $0.move.from, to: $0.move.to,
                     share: $0.share.rounded(places: 2))
             }
-            (leaving, dead) = (map.leaving, census.dead)
+            leaving = map.leaving
+            dead = census.dead
             isRebalancing = map.wantsRebalance
             if moves.isEmpty, leaving.isEmpty, dead.isEmpty, !isRebalancing { return nil }
             progress = GrowthProgress(census)
         }
 
-        /// For the table of `cluster status`.
+        /// The rows for the table of `cluster status`.
         var rows: [[String]] {
             var rows = [("leaving", leaving), ("dead", dead)].filter { !$0.1.isEmpty }
                 .map { [$0.0, $0.1.named] }

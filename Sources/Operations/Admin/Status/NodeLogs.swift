@@ -61,7 +61,7 @@ package struct NodeLogs {
 private struct LogFile {
     struct Line {
         var label: String
-        /// As it stands in the log, for example `2026-11-23T12:00:00.123Z`.
+        /// The timestamp as written in the log, for example `2026-11-23T12:00:00.123Z`.
         var time: String
         var text: String
         /// `nil` for a line that is no log event.
@@ -115,7 +115,8 @@ private struct LogFile {
 
     /// Where the last `count` complete lines begin.
     private static func start(ofLast count: Int, _ file: Int32, size: Int) -> Int {
-        var (end, newlines) = (size, 0)
+        var end = size
+        var newlines = 0
         while end > 0 {
             let start = max(0, end - 65_536)
             let bytes = FileStore.bytes(of: file, from: start, to: end)

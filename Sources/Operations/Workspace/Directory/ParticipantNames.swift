@@ -12,10 +12,10 @@ package struct ParticipantNames: Sendable {
 
     package subscript(id: ParticipantID) -> ParticipantProfile? { profiles[id] }
 
-    /// For a column next to the ids: `-` if the name is unknown.
+    /// The name for a column next to the ids: `-` if the name is unknown.
     package func name(_ id: ParticipantID) -> String { profiles[id]?.name ?? "-" }
 
-    /// For a sentence: `17 (Corner Bank)`, or `17` if the name is unknown.
+    /// The participant for a sentence: `17 (Corner Bank)`, or `17` if the name is unknown.
     package func label(_ id: ParticipantID) -> String { "\(id)" + (profiles[id].map { " (\($0.name))" } ?? "") }
 
     /// The id, if the text is a plain number. Such a text is never a name, so it needs no directory.
@@ -34,7 +34,8 @@ package struct ParticipantNames: Sendable {
     /// The one participant that has this name, BIC or `SYSTEM:member id`, in any case. It never guesses, because the
     /// result decides who is paid.
     package func participant(_ text: String, flag: String) throws(Failure) -> ParticipantID {
-        let (lower, upper) = (text.lowercased(), text.uppercased())
+        let lower = text.lowercased()
+        let upper = text.uppercased()
         // A BIC of 8 characters has the branch code XXX. A member id has a colon.
         let identifier = upper.count == 8 && !upper.contains(":") ? upper + "XXX" : upper
         let all = profiles.values.sorted { $0.participant < $1.participant }

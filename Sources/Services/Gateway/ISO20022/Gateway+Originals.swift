@@ -10,7 +10,8 @@ import SuanpanProducts
 /// A payer chooses all references but the MsgId of the gateway, and may copy those of another bank. So only payments
 /// count that the ledger has shown to the caller, and of them only those that the message can mean.
 extension Gateway {
-    /// So many payments are looked up for one transaction. With more, the caller must say more about the original.
+    /// At most this many payments are looked up for one transaction. With more, the caller must say more about the
+    /// original.
     static let mostCandidates = 1_000
     /// For so many milliseconds after a request, a response may mean it: twice the longest authorisation timeout.
     private static let responseSpan: UInt64 = 1_200_000
@@ -178,7 +179,8 @@ extension OriginalReference {
 
     /// Whether nothing that it states contradicts the payment.
     fileprivate func fits(_ payment: PaymentView) -> Bool {
-        let (record, id) = (payment.record, payment.record.id)
+        let record = payment.record
+        let id = payment.record.id
         func isReference(_ text: String) -> Bool {
             let named = PaymentID(debtor: id.debtor, instructing: id.instructing, day: id.day, isoReference: text)
             return named.transaction == id && named.names(record, message: payment.message)

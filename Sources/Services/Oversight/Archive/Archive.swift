@@ -16,7 +16,7 @@ package struct Archive: Sendable {
     package let duckDB: DuckDB
     /// Ascending.
     package private(set) var completeWindows: [WindowID] = []
-    /// Whoever shows a result must name them.
+    /// The gaps of the archive. Every result that is shown must mention them.
     package private(set) var gaps: [Gap]
     /// The number of outcomes in the complete windows.
     package private(set) var outcomeCount = 0
@@ -32,7 +32,9 @@ package struct Archive: Sendable {
         guard let progress = try files.load(ExportProgress.self, from: "cursor") else {
             throw Failure(.notFound, "no archive in \(path): run 'suanpan oversight export --once', or give --archive")
         }
-        (folder, duckDB, cluster) = (files.path, try DuckDB(), ClusterID(String(progress.cursor.prefix(32))))
+        folder = files.path
+        duckDB = try DuckDB()
+        cluster = ClusterID(String(progress.cursor.prefix(32)))
         lostParts = try files.numbered(Epoch.self, in: "lost").flatMap { _, epoch in
             try files.names(in: epoch).filter { $0.hasSuffix(".parquet") }.map { "\(epoch)/\($0)" }
         }

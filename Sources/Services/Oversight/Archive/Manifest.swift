@@ -7,14 +7,16 @@ import SuanpanText
 /// The files of a complete window. It is written last, so a window is complete exactly if it has one.
 struct Manifest: Codable {
     struct File: Codable {
-        /// From the archive's folder.
+        /// The file's path, relative to the archive's folder.
         var path: String
         var bytes: Int
         var sha256: String
 
         init(_ path: String, in folder: ArchiveFolder) throws {
             let content = try folder.read(path)
-            (self.path, bytes, sha256) = (path, content.count, Digest(of: content).description)
+            self.path = path
+            bytes = content.count
+            sha256 = Digest(of: content).description
         }
     }
 
@@ -72,7 +74,7 @@ struct ExportProgress: Codable {
 extension WindowID {
     static func + (window: WindowID, count: Int) -> WindowID { WindowID(window.rawValue + UInt32(count)) }
 
-    /// It stops at zero, which stands for no window.
+    /// The subtraction stops at zero, which stands for no window.
     static func - (window: WindowID, count: Int) -> WindowID {
         WindowID(UInt32(clamping: Int(window.rawValue) - count))
     }

@@ -8,7 +8,10 @@ package struct Rule: Sendable {
     package let name: String
     package let sql: String
 
-    package init(name: String, sql: String) { (self.name, self.sql) = (name, sql) }
+    package init(name: String, sql: String) {
+        self.name = name
+        self.sql = sql
+    }
 
     package static let builtIn = Embedded.folder("oversight/rules").map {
         Rule(name: String($0.name.dropLast(".sql".count)), sql: $0.text)
@@ -35,7 +38,7 @@ package struct Rule: Sendable {
     }
 }
 
-/// Why a rule has no result. The other rules go on.
+/// Why a rule has no result. The other rules are still evaluated.
 package struct RuleError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Counted from 1; `nil` = the engine names none.
     package var line: Int?
@@ -48,7 +51,7 @@ package struct RuleError: Error, Hashable, Sendable, CustomStringConvertible {
 package struct Alert: Codable, Hashable, Sendable {
     package static let mostPayments = 1_000
 
-    /// It follows from rule, account and day.
+    /// The alert's id, derived from rule, account and day.
     package var id: String
     package var rule: String
     /// `YYYY-MM-DD`.
@@ -61,7 +64,7 @@ package struct Alert: Codable, Hashable, Sendable {
     package var figure: Int64
     /// How many payments prove the alert.
     package var paymentCount: Int
-    /// Their ids, at most `mostPayments`.
+    /// The ids of the payments that prove the alert, at most `mostPayments`.
     package var payments: [String]
 }
 
@@ -87,9 +90,11 @@ extension Archive {
     /// Stores a rule's alerts, and returns the new ones, the largest figure first. A known alert gets its present
     /// figure and payments. No alert is ever removed.
     package func store(_ found: [Alert], of rule: Rule) throws -> [Alert] {
-        let (files, name) = (ArchiveFolder(folder), "alerts/\(rule.name).json")
+        let files = ArchiveFolder(folder)
+        let name = "alerts/\(rule.name).json"
         let stored = try files.load([Alert].self, from: name) ?? []
-        let (storedIDs, foundIDs) = (Set(stored.map(\.id)), Set(found.map(\.id)))
+        let storedIDs = Set(stored.map(\.id))
+        let foundIDs = Set(found.map(\.id))
         let all = (found + stored.filter { !foundIDs.contains($0.id) })
             .sorted { ($1.figure, $0.id) < ($0.figure, $1.id) }
         if all != stored {

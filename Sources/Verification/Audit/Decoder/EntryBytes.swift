@@ -3,7 +3,7 @@ import SuanpanClearingModel
 /// The first 64 bytes of a data entry's payload (docs/reference/entries.md, "Header").
 struct EntryHead {
     static let size = 64
-    /// Also the schema of states.
+    /// The schema version of entries, and also of ledger states.
     static let schema: UInt16 = 13
     static let recordSize = 128
 
@@ -106,7 +106,10 @@ struct CreditRow: Equatable {
     var payments: UInt64
 
     mutating func takeAll() -> CreditRow {
-        defer { (amount, payments) = (0, 0) }
+        defer {
+            amount = 0
+            payments = 0
+        }
         return self
     }
 
@@ -114,7 +117,10 @@ struct CreditRow: Equatable {
     mutating func takeLine() -> CreditRow {
         var line = self
         let most = UInt128(UInt64.max)
-        if amount > most { (line.amount, line.payments) = (most, 1) }
+        if amount > most {
+            line.amount = most
+            line.payments = 1
+        }
         amount -= line.amount
         payments -= line.payments
         return line

@@ -1,6 +1,6 @@
 import SuanpanClearingModel
 
-/// A slot of the index, as memtables and runs have it (docs/reference/entries.md, "The index").
+/// A slot of the index, as memtables and sorted runs have it (docs/reference/entries.md, "The index").
 struct Slot: Hashable {
     static let size = 16
 
@@ -18,8 +18,8 @@ struct Slot: Hashable {
     var digest: UInt64 { ShardModel.mixed(ShardModel.mixed(0, fingerprint), word) }
 }
 
-/// A version of a refund row, as memtables and runs have it.
-struct RowBytes {
+/// A version of a refund row, as memtables and sorted runs have it.
+struct EncodedRefundRow {
     static let size = 32
 
     /// The fingerprint and the original's day in one word.
@@ -52,7 +52,8 @@ struct FactBytes {
         guard let kind = Kind(rawValue: try reader.take()) else { throw DecodeError("a fact of an unknown kind") }
         self.kind = kind
         try reader.zero(UInt32.self, "a fact's reserved field")
-        (first, second) = (try reader.take(), try reader.take())
+        first = try reader.take()
+        second = try reader.take()
         let slot = Slot(fingerprint: 0, word: first)
         let isFinal = Outcome(rawValue: slot.outcome).map { $0 != .reserved } ?? false
         guard kind == .row ? second <= first : second == 0 && isFinal && slot.ordinal < horizon else {

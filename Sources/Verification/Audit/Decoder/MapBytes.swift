@@ -4,13 +4,14 @@ import SuanpanClearingModel
 struct MapBytes {
     var number: UInt64
     var founding: UInt64
-    /// Without nodes. It has the first placements, because they give the directory its room for participants.
+    /// The topology without its nodes. It has the first placements, because they give the directory its room for
+    /// participants.
     var topology: ClusterTopology
     /// For each loss of a quorum: the ledger time up to which the kept log was known to be committed.
     var losses: [(shard: Int, epoch: Epoch, certainAt: UInt64)] = []
 
     var cluster: ClusterID { topology.cluster }
-    var firstPlacements: [Placement] { topology.placements }
+    var firstPlacements: [ShardPlacement] { topology.placements }
 
     init(_ body: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(body)
@@ -20,21 +21,24 @@ struct MapBytes {
                 for _ in 0..<texts { _ = try reader.text("a name in the map") }
             }
         }
-        func placement(_ shard: UInt16) throws(DecodeError) -> Placement {
+        func placement(_ shard: UInt16) throws(DecodeError) -> ShardPlacement {
             let count = try reader.take(UInt8.self)
             guard (1...Limits.maximumReplicas).contains(Int(count)) else { throw DecodeError("\(count) replicas") }
             let nodes = try (0..<count).map { _ throws(DecodeError) in NodeID(try reader.take()) }
-            return Placement(shard: ShardID(shard), nodes: nodes)
+            return ShardPlacement(shard: ShardID(shard), nodes: nodes)
         }
-        (number, founding) = (try reader.take(), try reader.take())
+        number = try reader.take()
+        founding = try reader.take()
         _ = try reader.take(13, "the settings of the map")
-        let (cluster, calendar) = try (reader.take(16, "a cluster id").cluster(0), reader.calendar())
+        let cluster = try reader.take(16, "a cluster id").cluster(0)
+        let calendar = try reader.calendar()
         try list(of: 8, texts: 3)
         let shards = 0..<(try reader.take(UInt16.self))
         for shard in shards { _ = try placement(shard) }
         var slots: [ShardID] = []
         for _ in 0..<(try reader.take(UInt16.self)) {
-            let (length, shard) = try (Int(reader.take(UInt16.self)), ShardID(reader.take()))
+            let length = try Int(reader.take(UInt16.self))
+            let shard = try ShardID(reader.take())
             if slots.count <= SlotMap.slotCount { slots += repeatElement(shard, count: length) }
         }
         let pins = try (0..<reader.count("pins", atMost: 1 << 20)).map { _ throws(DecodeError) in
@@ -56,9 +60,11 @@ struct MapBytes {
             _ = try reader.take(8, "the number of a recovery")
             try list(of: 10)
             for _ in 0..<(try reader.take(UInt16.self)) {
-                let (shard, epoch) = try (Int(reader.take(UInt16.self)), Epoch(reader.take()))
+                let shard = try Int(reader.take(UInt16.self))
+                let epoch = try Epoch(reader.take())
                 _ = try reader.take(8, "the last kept index")
-                let (ordinal, time) = try (reader.take(UInt64.self), reader.take(UInt64.self))
+                let ordinal = try reader.take(UInt64.self)
+                let time = try reader.take(UInt64.self)
                 if ordinal < .max { losses.append((shard, epoch, time)) }
             }
         }

@@ -13,14 +13,14 @@ final class NodeReader: NumberedFiles {
     private let memory: (any DataFiles)?
 
     private(set) var replica: ReplicaID?
-    /// One log for each shard. A shard without records has an empty log.
+    /// One log for each shard. A shard without log records has an empty log.
     private(set) var logs: [ReplicaLog]
     private(set) var bytesRead = 0
 
     private var walk: SegmentWalk?
     private var generations: [UInt64: LogPosition] = [:]
     private var highestSynced = LogPosition(0)
-    /// The damaged regions of the log. If only the payload of a record is damaged, also the record.
+    /// The damaged regions of the log. If only the payload of a log record is damaged, also the record.
     private var damage: [(text: String, record: WrittenRecord?)] = []
     /// The log was truncated while it was being read, so the data that was read is outdated.
     private(set) var isStale = false
@@ -151,12 +151,12 @@ final class NodeReader: NumberedFiles {
     /// Adds a note for each damaged region of the log, and says what the node has repaired since. Call this after all
     /// reading: a repair stands further on in the log.
     func noteDamage() {
-        let isWhole = damage.contains { $0.record == nil } && logs.allSatisfy(\.isWhole)
+        let hasAllEntries = damage.contains { $0.record == nil } && logs.allSatisfy(\.hasAllEntries)
         for (text, record) in damage {
             if let record {
                 note(text + (hasGoodCopy(of: record) ? "; repaired since" : ""))
             } else {
-                note(text + (isWhole ? "; no entry is missing" : ""))
+                note(text + (hasAllEntries ? "; no entry is missing" : ""))
             }
         }
     }
@@ -184,7 +184,8 @@ final class NodeReader: NumberedFiles {
 
     private func read(isActive: Bool, next: UInt64?) {
         guard var walk else { return }
-        let (start, resumedAfter) = (walk.position, walk.lastBatch)
+        let start = walk.position
+        let resumedAfter = walk.lastBatch
         var bounds = SegmentWalk.Bounds(
             limit: walk.file.size, synced: LogPosition(UInt64.max), generations: generations)
         let footer = isActive ? nil : footer(of: walk)
@@ -252,7 +253,7 @@ final class NodeReader: NumberedFiles {
         return walk.header(FileWindow(file, buffer), FileHeader.size)?.synced
     }
 
-    /// Compares the table of a sealed segment with its write batches. If the write batches are damaged, the records
+    /// Compares the table of a sealed segment with its write batches. If the write batches are damaged, the log records
     /// come from the table.
     private func compare(
         _ footer: SegmentFooter?, _ walk: SegmentWalk, after batch: UInt64, _ records: inout [WrittenRecord],

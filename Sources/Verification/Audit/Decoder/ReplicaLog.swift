@@ -46,9 +46,9 @@ package struct DurableVote: Hashable, Sendable {
     package init() {}
 }
 
-/// The log of one shard, as the records of one node describe it (docs/reference/log.md, "Replaying").
+/// The log of one shard, as the log records of one node describe it (docs/reference/log.md, "Replaying").
 struct ReplicaLog {
-    /// If a gap has more entries than this, the record is broken.
+    /// If a gap has more entries than this, the log record is broken.
     static let maximumGap: UInt64 = 1 << 26
 
     private(set) var hasRecords = false
@@ -63,7 +63,7 @@ struct ReplicaLog {
     private(set) var startIndex: UInt64 = 0
     private(set) var startTerm: UInt64 = 0
     private var isStarted = false
-    /// The term of the last entry, according to its own record or to the record after it.
+    /// The term of the last entry, according to its own log record or to the record after it.
     private var endTerm: UInt64 = 0
     private(set) var hardState = DurableVote()
     var hint: UInt64 { hardState.hint.rawValue }
@@ -80,7 +80,7 @@ struct ReplicaLog {
     var last: UInt64 { floor + UInt64(refs.count) }
 
     /// Whether every entry of the node's segments can be read.
-    var isWhole: Bool { refs.dropFirst(Int(max(floor, base, startIndex) - floor)).allSatisfy(\.isReadable) }
+    var hasAllEntries: Bool { refs.dropFirst(Int(max(floor, base, startIndex) - floor)).allSatisfy(\.isReadable) }
 
     /// The entry at an index; `nil` outside the log, and for a hole.
     @inline(__always)
@@ -117,12 +117,17 @@ struct ReplicaLog {
     // MARK: - Replaying records
 
     /// Records may be missing before the next one (docs/reference/log.md, "What lost records mean").
-    mutating func noteLoss() { (isEndSuspect, deferredHint) = (true, .zero) }
+    mutating func noteLoss() {
+        isEndSuspect = true
+        deferredHint = .zero
+    }
 
     /// Applies the next record of the log. Returns `false` if the record contradicts the format.
     mutating func apply(_ record: WrittenRecord, segment: UInt64, membership: Voters?) -> Bool {
         hasRecords = true
-        let (index, term, previousTerm) = (record.index.rawValue, record.term.rawValue, record.previousTerm.rawValue)
+        let index = record.index.rawValue
+        let term = record.term.rawValue
+        let previousTerm = record.previousTerm.rawValue
         switch record.kind {
         case .hardState:
             hardState.term = record.term
@@ -182,14 +187,17 @@ struct ReplicaLog {
         refs.removeLast(Int(min(last - index + 1, UInt64(refs.count))))
         memberships.removeAll { $0.index >= index && $0.index > startIndex }
         // The removed entries may have been in segments that are deleted.
-        if index <= base { (base, baseTerm) = (index - 1, previousTerm) }
+        if index <= base {
+            base = index - 1
+            baseTerm = previousTerm
+        }
         floor = min(floor, base)
         endTerm = term(index - 1) ?? previousTerm
     }
 
-    /// A record tells that the log ends at `index` with an entry of this term. If the last entry here has another term,
-    /// then a truncation and the entries after it were lost. All entries that are not known to be committed may then be
-    /// wrong (docs/reference/log.md, "Replaying").
+    /// A log record tells that the log ends at `index` with an entry of this term. If the last entry here has another
+    /// term, then a truncation and the entries after it were lost. All entries that are not known to be committed may
+    /// then be wrong (docs/reference/log.md, "Replaying").
     private mutating func end(at index: UInt64, _ term: UInt64) -> Bool {
         if index < last { truncate(from: index + 1, after: term) }
         if isStarted, endTerm != term { distrust(through: last) }
@@ -222,8 +230,10 @@ struct ReplicaLog {
         if !isStarted, refs.isEmpty {
             // The earlier entries were in segments that are deleted.
             (base, baseTerm) = newLast > index ? (newLast, lastTerm) : (index, term)
-            (floor, endTerm) = (base, baseTerm)
-            (startIndex, startTerm) = (index, term)
+            floor = base
+            endTerm = baseTerm
+            startIndex = index
+            startTerm = term
             memberships = [(index, voters)]
             return true
         }
@@ -244,9 +254,15 @@ struct ReplicaLog {
             memberships.removeAll { $0.index > index }
             // Of the entries that the snapshot covers, only those that are known to be committed stay readable.
             distrust(through: last)
-            if index > last, !fill(through: index) { (base, baseTerm, floor, refs) = (index, term, index, []) }
+            if index > last, !fill(through: index) {
+                base = index
+                baseTerm = term
+                floor = index
+                refs = []
+            }
         }
-        (startIndex, startTerm) = (index, term)
+        startIndex = index
+        startTerm = term
         if memberships.last?.index ?? 0 <= index, memberships.last?.voters != voters {
             memberships.removeAll { $0.index == index }
             memberships.append((index, voters))

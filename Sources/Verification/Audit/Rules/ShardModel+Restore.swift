@@ -88,7 +88,7 @@ extension ShardModel {
             let last = accounts.count - 1
             accounts[last].settled = try reader.money("a settled sum")
             accounts[last].prefunded = try reader.money("a prefunded sum")
-            // So far only of the settled windows.
+            // At this point the sum covers only the settled windows.
             accounts[last].closedDues = try reader.money("a sum of dues")
             accounts[last].closedNet = accounts[last].settled - accounts[last].closedDues
             let held = accounts[last].settled + accounts[last].prefunded
@@ -151,7 +151,8 @@ extension ShardModel {
             guard window > closed, window <= windows.open else { throw DecodeError("positions in window \(window)") }
             for _ in 0..<(try reader.count("positions", atMost: Limits.maximumParticipants)) {
                 let id: UInt32 = try reader.take()
-                let (row, totals) = (try known(id), try reader.windowTotals())
+                let row = try known(id)
+                let totals = try reader.windowTotals()
                 accounts[row].net += totals.net
                 if window == windows.open {
                     accounts[row].totals = totals
@@ -254,14 +255,15 @@ extension ShardModel {
                 batches.append(
                     StreamBook.Closed(cursor: batch.cursor, lines: batch.rows.count, amounts: amounts(batch.rows)))
             }
-            let (last, confirmed) = (outgoing[other].last, outgoing[other].confirmed)
+            let last = outgoing[other].last
+            let confirmed = outgoing[other].confirmed
             guard last.number >= confirmed.number, last.number - confirmed.number == UInt64(batches.count) else {
                 throw DecodeError("unconfirmed batches are missing")
             }
             streams.begin(from: shard, to: other, confirmed: confirmed.number, closed: last.number, batches: batches)
             streams.begin(from: other, to: shard, applied: incoming[other].cursor.number)
             restoreFaults(other)
-            // Those of up to 64 windows, and of up to 8 batches that are resent.
+            // The waiting credits of up to 64 windows, and of up to 8 batches that are resent.
             for _ in 0..<(try reader.count("waiting credits", atMost: 72)) {
                 let rows = try reader.openCredits()
                 for row in rows { _ = try known(row.participant) }

@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 
 extension ShardModel {
-    /// Reads a run, and compares it with what the replay has decided within the run's ordinals.
+    /// Reads a sorted run, and compares it with what the replay has decided within the run's ordinals.
     ///
     /// - Parameters:
     ///   - read: as in `RunName.scan`.
@@ -11,9 +11,11 @@ extension ShardModel {
         other: (UnsafeRawBufferPointer) -> Void = { _ in }
     ) -> RunName.Blocks {
         let known = run.ordinals.clamped(to: run.hasSlots ? outcomes.ordinals : restored.border..<UInt64.max)
-        let (rows, end) = (products.refunds.rows, run.ordinals.upperBound)
+        let rows = products.refunds.rows
+        let end = run.ordinals.upperBound
         var fault: String?
-        var (digest, rowCount): (UInt64, Int) = (0, 0)
+        var digest: UInt64 = 0
+        var rowCount: Int = 0
         var blocks = run.scan(bytes: bytes, cluster: topology.cluster, read: read) { ordinal, code in
             guard known.contains(ordinal), code != outcomes.finalCode(at: ordinal), fault == nil else { return }
             fault = "ordinal \(ordinal) has the outcome byte \(code), the replay \(outcomes.finalCode(at: ordinal))"
@@ -27,7 +29,7 @@ extension ShardModel {
                 guard slot.outcome != outcomes.finalCode(at: slot.ordinal) else { return }
                 fault = "the slot of ordinal \(slot.ordinal) has the outcome \(slot.outcome), unlike the replay"
             } else {
-                let row = RowBytes(item)
+                let row = EncodedRefundRow(item)
                 rowCount += 1
                 guard rows[row.key]?.versions.last(where: { $0.ordinal < end }) != row.version else { return }
                 fault = "the row of ordinal \(slot.ordinal) is not the last one of the replay"

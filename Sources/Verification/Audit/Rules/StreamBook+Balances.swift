@@ -13,11 +13,12 @@ extension StreamBook {
 
         var found: [BookKey: AuditReport.Balance] = [:]
         func add(_ key: BookKey, _ sum: WritableKeyPath<AuditReport.Balance, UInt128>, _ amount: UInt128) {
-            // Of the windows before `first`, some replay has only one sum.
+            // For the windows before `first`, the replay of some shard has only one combined sum.
             let windows = joined.first {
                 key.window < first ? $0.lowerBound < first && $0.contains(first) : $0.contains(key.window)
             }
-            let (from, through) = (windows?.lowerBound ?? key.window, windows?.upperBound ?? key.window)
+            let from = windows?.lowerBound ?? key.window
+            let through = windows?.upperBound ?? key.window
             guard through >= first, through <= last else { return }
             let empty = AuditReport.Balance(
                 first: from < first ? WindowID(1) : from, window: through, currency: key.currency)

@@ -43,7 +43,9 @@ struct SimulatedDepositors {
     mutating func visit(_ bank: inout CentralBank, on day: BusinessDay, at time: WallTime) {
         guard !savings.isEmpty || hasVisitors && random.oneIn(parameters.cashPace) else { return }
         let busy = bank.openTransfers.map(\.participant)
-        var (owner, amount, isWithdrawal) = (random.pick(owners), random.within(1...200_000), random.oneIn(2))
+        var owner = random.pick(owners)
+        var amount = random.within(1...200_000)
+        var isWithdrawal = random.oneIn(2)
         if !savings.isEmpty {
             guard let next = savings.firstIndex(where: { !busy.contains($0.owner) }) else { return }
             (owner, amount) = savings.remove(at: next)
@@ -53,9 +55,9 @@ struct SimulatedDepositors {
         } else if mayDefault, random.oneIn(400 / parameters.cashPace) {
             // About every four seconds, at any pace.
             bank.behaviour.short = [owner]
-        } else if isWithdrawal, (1...1_000_000).contains(bank.money(of: owner)), random.oneIn(2) {
+        } else if isWithdrawal, (1...1_000_000).contains(bank.balance(of: owner)), random.oneIn(2) {
             // Some want everything, although they may need it for windows that are not settled.
-            amount = UInt64(bank.money(of: owner))
+            amount = UInt64(bank.balance(of: owner))
         }
         let participant = Participant(id: owner, kind: .bank, currency: parameters.currency(of: owner), netDebitCap: 0)
         // Whoever is short cannot deposit.

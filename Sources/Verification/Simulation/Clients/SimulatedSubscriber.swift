@@ -23,7 +23,7 @@ struct SimulatedListener {
     /// For a bank: the books before its oldest pending request.
     fileprivate var beforePending: Books?
     /// Every line ever received, with the position of the line that was booked before it.
-    private var received: [(line: FeedLine, previous: Int?)] = []
+    private var received: [(line: PaymentNotification, previous: Int?)] = []
     fileprivate var random: SeededRandom
 
     init(
@@ -48,19 +48,19 @@ struct SimulatedListener {
 
     var cursor: FeedCursor { books.cursor }
 
-    /// For the checker.
+    /// The notifications that the subscriber asks for, as the checker needs to know them.
     var interest: FeedInterest {
         FeedInterest(filter: filter, participants: participant == .none ? authority.participants : [participant])
     }
 
-    /// Its program has ended, and starts again with books that it had saved.
+    /// Restarts the subscriber's program with books that it had saved earlier.
     fileprivate mutating func goBack() {
         written.append(books)
         books = beforePending ?? random.pick(written)
     }
 
     /// Takes back what is lost, and books what is new.
-    fileprivate mutating func book(_ part: FeedPart) {
+    fileprivate mutating func book(_ part: NotificationBatch) {
         let shard = part.shard.position
         while let last = books.newest[shard], let time = part.lostAfter, received[last].line.decision.ledgerTime > time
         {
@@ -75,7 +75,7 @@ struct SimulatedListener {
         books.cursor.pass(part)
     }
 
-    fileprivate func lines(of shard: ShardID) -> [FeedLine] {
+    fileprivate func lines(of shard: ShardID) -> [PaymentNotification] {
         guard let newest = books.newest[shard.position] else { return [] }
         return sequence(first: newest) { received[$0].previous }.map { received[$0].line }.reversed()
     }
@@ -125,7 +125,9 @@ extension SimulatedClient {
         case .refused(let refusal):
             world.fail("SubscriberIsWelcome", "no node refuses a correct subscriber for good", refusal.message)
         case .received(let part):
-            let (shard, before, interest) = (part.shard, listener!.books, listener!.interest)
+            let shard = part.shard
+            let before = listener!.books
+            let interest = listener!.interest
             if bank?.isIdle == true { listener!.beforePending = before }
             bank?.received(part, as: authority, at: world.now)
             listener!.book(part)
@@ -145,7 +147,8 @@ extension SimulatedClient {
         guard let listener else { return [] }
         return world.topology.placements.filter { !$0.shard.isDirectory }.compactMap { placement in
             let shard = placement.shard
-            let (received, end) = (listener.cursor[shard], world.checker.replay.nextOrdinal(of: shard))
+            let received = listener.cursor[shard]
+            let end = world.checker.replay.nextOrdinal(of: shard)
             return received < end || listener.cursor.epoch(of: shard) < world.map.epoch
                 ? "client \(number) has received \(received) of \(end) payments in shard \(shard)" : nil
         }

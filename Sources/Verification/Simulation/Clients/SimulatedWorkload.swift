@@ -128,7 +128,8 @@ struct SimulatedWorkload {
     ///
     /// - Parameter clock: milliseconds since midnight of the business day.
     mutating func next(_ now: UInt64, day: BusinessDay, clock: UInt32) -> PaymentRequest? {
-        (self.day, self.clock) = (day, clock)
+        self.day = day
+        self.clock = clock
         if lastTime == 0 { lastTime = now }
         owed += (now - lastTime) * UInt64(parameters.rate) * surge / UInt64(parameters.clients)
         lastTime = now
@@ -217,7 +218,9 @@ struct SimulatedWorkload {
             instructing = ParticipantID(1)
             kind = .agreementDebit
         case 40..<44: instructing = ParticipantID(2)
-        case 44..<48: (debtor, instructing) = (parameters.indirect, parameters.indirect)
+        case 44..<48:
+            debtor = parameters.indirect
+            instructing = parameters.indirect
         case 48..<52: creditor = parameters.indirect
         case 52..<57: acceptBy = clock + UInt32(random.below(3_000))
         default: break
@@ -315,7 +318,7 @@ struct SimulatedWorkload {
             if case .decided = result { note(instruction, decision.outcome) }
             guard decision.outcome == .reserved else { return settled(instruction.id) }
             if reserved.insert(instruction.id).inserted { addReminder(of: instruction, now) }
-        // A recovery may lose a reserved payment, and another id may get its fingerprint.
+        // A disaster recovery may lose a reserved payment, and another id may get its fingerprint.
         case .expired, .refused(.chooseAnotherSequence): settled(instruction.id)
         case .unknown: unresolved.append(instruction)
         // After a temporary refusal the client either tries again, or relies on the refusal and pays in another way

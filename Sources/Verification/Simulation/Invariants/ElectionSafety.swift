@@ -18,7 +18,8 @@ struct ElectionSafety: Invariant {
         return "shard \(iteration.shard): \(before) and \(iteration.replica) both led term \(iteration.raft.term)"
     }
 
-    /// The first inspection of a group. If this process has removed it before, it goes on where it was.
+    /// The first inspection of a group. If this process has removed the group before, the group must resume where it
+    /// stopped.
     mutating func woke(_ iteration: GroupIteration) -> String? {
         guard let before = iteration.track.asleep[iteration.shard.position], !iteration.track.wasDamaged
         else { return nil }
@@ -35,7 +36,8 @@ struct ElectionSafety: Invariant {
     mutating func wrote(_ record: WrittenRecord, _ track: NodeTrack) -> String? {
         guard track.wasRemoved[record.shard.position], !track.wasDamaged else { return nil }
         tally.checks += 1
-        let (term, start) = (track.durableVotes[record.shard.position].term, track.log.start(of: record.shard))
+        let term = track.durableVotes[record.shard.position].term
+        let start = track.log.start(of: record.shard)
         if record.kind == .hardState ? record.term >= term : record.index >= start { return nil }
         return "shard \(record.shard): \(track.replica) was removed, and writes a \(record.kind) with term "
             + "\(record.term) and index \(record.index). Its disk has term \(term), and a log that starts at \(start)"

@@ -11,7 +11,7 @@ struct OneHistory: Invariant {
         "a recovery loses only what every usable survivor and the backup lack, no disk that it has given up enters its "
         + "epoch, and each subscriber is told what is lost (docs/internals/decisions/0037-loss-epochs.md)"
     private(set) var tally = Tally()
-    /// For each shard, the last epoch in which it went on from one replica; 0 = it never did.
+    /// For each shard, the last epoch in which it continued from one replica; 0 = it never did.
     private(set) var lostIn: [Epoch]
     /// For each shard, the index and term of every entry that was committed and is lost.
     private var lost: [[LogIndex: [Term]]]
@@ -25,7 +25,7 @@ struct OneHistory: Invariant {
         lost[shard.position][index]?.contains(term) ?? false
     }
 
-    /// A shard goes on with a log that has its committed entries up to `shared`.
+    /// A shard continues with a log that has its committed entries up to `shared`.
     ///
     /// - Parameter witnesses: who had committed entries, and up to where.
     mutating func wentBack(
@@ -68,7 +68,8 @@ struct OneHistory: Invariant {
 extension Checker {
     /// Cuts the reference back, if this replica is the first one that has committed something since a loss.
     func followLoss(_ iteration: GroupIteration) {
-        let (shard, commit) = (iteration.shard, iteration.raft.commit)
+        let shard = iteration.shard
+        let commit = iteration.raft.commit
         guard iteration.raft.term.epoch > oneHistory.lostIn[shard.position], iteration.raft.role == .leader,
             case let epoch = iteration.engine.map.lostIn(shard), epoch > oneHistory.lostIn[shard.position],
             let term = iteration.term(at: commit), term.epoch >= epoch,
@@ -128,7 +129,8 @@ extension Checker {
 
     /// Whether a replica still lives in a history that its shard has left.
     func isAstray(_ group: GroupInspection, _ engine: any EngineView) -> Bool {
-        let (shard, lostIn) = (group.shard, oneHistory.lostIn[group.shard.position])
+        let shard = group.shard
+        let lostIn = oneHistory.lostIn[group.shard.position]
         guard lostIn > .zero else { return false }
         // A state may reach further than a damaged log.
         let index = max(group.raft.commit, group.commit)
@@ -150,7 +152,9 @@ extension Checker {
     var agreesOnLosses: Bool { begun.min() ?? .zero >= oneHistory.lostIn.max() ?? .zero }
 
     /// A subscriber has received the first frame of an epoch. `lines` are all that it has now.
-    func resumed(after part: FeedPart, with lines: [FeedLine], _ listener: FeedInterest, hasGaps: Bool) {
+    func resumed(
+        after part: NotificationBatch, with lines: [PaymentNotification], _ listener: FeedInterest, hasGaps: Bool
+    ) {
         guard violation == nil, !isOutdated(part.shard) else { return }
         let difference = notifiedPayments.observed(
             lines, of: part.shard, to: listener, from: .zero, next: part.next, isExpired: hasGaps, isAfterLoss: true,

@@ -11,7 +11,8 @@ struct TimeoutsRun: Invariant {
     private(set) var tally = Tally()
 
     /// A monotonic clock may be a tenth too slow or too fast.
-    private static let (slowest, fastest) = (0.85, 1.15)
+    private static let slowest = 0.85
+    private static let fastest = 1.15
     /// In seconds. A leader may stamp an entry with a time that it has read a moment before.
     private static let slack = 1.2
 
@@ -47,7 +48,8 @@ struct TimeoutsRun: Invariant {
             track.origin += header.timeShift
         }
         let time = Double(ledgerTime - track.origin) / 1e6
-        let (earliest, latest) = (ids.compactMap { firstSent[$0] }.max() ?? -.infinity, seconds(now))
+        let earliest = ids.compactMap { firstSent[$0] }.max() ?? -.infinity
+        let latest = seconds(now)
         let lost = track.floor + Self.slowest * earliest - time
         let gained = time - track.ceiling - Self.fastest * latest
         track.floor = max(track.floor, time - Self.slowest * latest)

@@ -19,7 +19,8 @@ struct Disaster {
     var lastEnd = "has not ended yet"
     /// The epoch that the central bank knows.
     var recorded = Epoch.zero
-    /// The epoch of the old images on which the nodes run, until the recovery. The operators keep these nodes apart.
+    /// The epoch of the old images on which the nodes run, until the disaster recovery. The operators keep these nodes
+    /// apart.
     var imageEpoch: Epoch?
     var random: SeededRandom
 }
@@ -61,7 +62,7 @@ extension World {
         }
     }
 
-    /// The nodes start on empty disks, now or long after the recovery. Sometimes one of the disks comes back.
+    /// The nodes start on empty disks, now or long after the disaster recovery. Sometimes one of the disks comes back.
     func lose(_ lost: [Machine], _ fault: PlannedFault) {
         strikes(.lostDisks)
         let returning = fault.aim == nil && disaster.random.oneIn(2) && !disaster.isOpen ? lost.first : nil
@@ -118,8 +119,9 @@ extension World {
 
     /// All nodes get images of their disks that were made at one moment.
     func copyBack(_ fault: PlannedFault) {
-        guard !disaster.isOpen, living.allSatisfy(isWhole), hasAllVoters, parameters.replicas > 1 else { return }
-        let (epoch, images) = (disaster.recorded, machines.map { (disk: $0.disk.image(), replica: $0.replica) })
+        guard !disaster.isOpen, living.allSatisfy(isHealthyVoter), hasAllVoters, parameters.replicas > 1 else { return }
+        let epoch = disaster.recorded
+        let images = machines.map { (disk: $0.disk.image(), replica: $0.replica) }
         heal(fault) { [unowned self] in
             guard !isHealing, !disaster.isOpen, disaster.recorded == epoch,
                 machines.allSatisfy({ $0.unmounted == nil && !$0.isDeadForEver })
@@ -138,12 +140,14 @@ extension World {
 
     /// One node gets an older image of its disk, while its peers keep running. Only they can tell it.
     func copyBack(_ victim: Machine, _ fault: PlannedFault) {
-        guard let replica = victim.replica, isWhole(victim), parameters.replicas > 1 else { return }
-        let (image, life, mapNumber) = (victim.disk.image(), victim.life, victim.engine?.map.number)
+        guard let replica = victim.replica, isHealthyVoter(victim), parameters.replicas > 1 else { return }
+        let image = victim.disk.image()
+        let life = victim.life
+        let mapNumber = victim.engine?.map.number
         let end = victim.engine?.logEndAddress ?? .zero
         heal(fault) { [unowned self] in
             let peers = machines.filter { $0 !== victim && $0.isInstalled }
-            guard !isHealing, !disaster.isOpen, victim.life == life, map.number == mapNumber, isWhole(victim),
+            guard !isHealing, !disaster.isOpen, victim.life == life, map.number == mapNumber, isHealthyVoter(victim),
                 victims.contains(victim.position), unnoticedImage == nil,
                 peers.allSatisfy({ $0.knowsLog(of: replica, beyond: end) })
             else { return }
@@ -172,7 +176,8 @@ extension World {
     // MARK: Operators
 
     func callOperators(isForced: Bool) {
-        (disaster.isOpen, disaster.wantsRecovery) = (true, true)
+        disaster.isOpen = true
+        disaster.wantsRecovery = true
         disaster.isForced = disaster.isForced || isForced
         disaster.startsAt = now + disaster.random.below(1_500_000)
         // What it has seen is out of date.
@@ -196,7 +201,7 @@ extension World {
         }
         for command in disaster.commands where !command.isOver { command.tick(in: self) }
         guard !disaster.wantsRecovery, disaster.commands.isEmpty else { return }
-        if hasAllVoters, living.allSatisfy(isWhole) { return disaster.isOpen = false }
+        if hasAllVoters, living.allSatisfy(isHealthyVoter) { return disaster.isOpen = false }
         // A shard may lose its quorum later, if its members were changing.
         if now >= disaster.startsAt + 10_000_000 { callOperators(isForced: false) }
     }
@@ -208,7 +213,7 @@ extension World {
         } catch {
             return fail(OneHistory.name, OneHistory.rule, "\(error)")
         }
-        let recovery = Recovery(
+        let recovery = DisasterRecovery(
             nodes: map.topology.nodes, lost: machines.filter { $0.isDeadForEver || $0.isGone }.map(\.node),
             backup: verified?.content, isForced: disaster.isForced, recorded: disaster.recorded,
             number: disaster.random.next() | 1,
@@ -219,7 +224,7 @@ extension World {
     }
 
     /// Whether the operators accept a plan. If so, they record its epoch at the central bank.
-    func confirms(_ plan: Recovery.Plan, backup verified: VerifiedBackup?) -> Bool {
+    func confirms(_ plan: DisasterRecovery.Plan, backup verified: VerifiedBackup?) -> Bool {
         guard machines.allSatisfy({ $0.unmounted == nil }) else { return false }
         let sources = plan.sources.map { "\($0.shard) from node \($0.node) after \($0.end.index)" }
         trace.add(.fault, at: now, node: 0, plan.map.number, "epoch \(plan.map.epoch) is planned, with \(sources)")
@@ -227,7 +232,8 @@ extension World {
         checker.offered[plan.map.recovery] = verified?.content.ends
         disaster.recorded = max(disaster.recorded, plan.map.epoch)
         clients.last?.agent?.record(plan.map.epoch)
-        (disaster.isOpen, disaster.wantsRecovery) = (true, true)
+        disaster.isOpen = true
+        disaster.wantsRecovery = true
         // A lost directory may have given incarnations that nobody else knows. They may be given again.
         let survivors = machines.compactMap(\.replica).filter { disk in
             plan.map.survivors.contains { $0.replica == disk }
@@ -243,17 +249,18 @@ extension World {
     }
 
     /// - Parameter plan: `nil` = nothing was lost.
-    func recovered(by plan: Recovery.Plan?) {
+    func recovered(by plan: DisasterRecovery.Plan?) {
         guard plan?.map.epoch ?? map.epoch >= disaster.recorded, plan != nil || !disaster.isForced else { return }
         if parameters.scenario != nil || disaster.isForced && plan?.sources.isEmpty == true { strikes(.newEpoch) }
-        (disaster.wantsRecovery, disaster.isForced, disaster.usesBackup, disaster.imageEpoch) = (
-            false, false, false, nil
-        )
+        disaster.wantsRecovery = false
+        disaster.isForced = false
+        disaster.usesBackup = false
+        disaster.imageEpoch = nil
         disaster.startsAt = now
     }
 
     /// The operators do what the command's message says.
-    func refused(_ refusal: Recovery.Refusal) {
+    func refused(_ refusal: DisasterRecovery.Refusal) {
         if case .givenUp(let node) = refusal, machine(node).unmounted == nil { wipe(machine(node), downFor: 100_000) }
         // A node that crashed as it began a restore has an identity, and waits for a map that no peer has.
         guard case .silent(let nodes) = refusal, disaster.usesBackup else { return }

@@ -16,7 +16,7 @@ import SuanpanEngine
 /// the seed. So the same seed always gives the same run, byte for byte.
 package final class World {
     package let parameters: WorldParameters
-    /// As the cluster is founded. `map` has the nodes and placements of the moment.
+    /// The topology with which the cluster is founded. `map` has the nodes and placements of the moment.
     package let topology: ClusterTopology
     package let plan: [PlannedFault]
     /// Numbers of planned faults that this run leaves out (`--shrink`).
@@ -102,7 +102,7 @@ package final class World {
         do throws(PlacementError) {
             topology = ClusterTopology(
                 cluster: ClusterID(high: 0x5155_414E_5041_4E00, low: parameters.seed), nodes: nodes,
-                placements: try Placement.spread(
+                placements: try ShardPlacement.spread(
                     shardCount: parameters.shards, replicas: parameters.replicas, nodes: nodes),
                 slots: SlotMap(shardCount: parameters.shards))
         } catch {
@@ -135,7 +135,7 @@ package final class World {
             }
         }
         var random = draws.stream("victims")
-        // They are a minority of every shard's replicas, unless the world may exceed the fault budget.
+        // The victims are a minority of every shard's replicas, unless the world may exceed the fault budget.
         victims =
             parameters.isBeyondBudget
             ? Self.draw(all.count, of: Array(all.indices), &random)

@@ -1,0 +1,134 @@
+import DequeModule
+import SuanpanBackup
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanLogStore
+import SuanpanRaft
+import SuanpanWire
+
+/// Serves backups from any replica (docs/internals/decisions/0038-backup.md). It reads for one request at a time, and
+/// at the pace of other copies, so that payments come first. It keeps no file for a backup.
+final class BackupSource: NodePart {
+    private static let maximumWaiting = 4 * (Limits.maximumShards + 1)
+
+    private var waiting = Deque<(request: BackupRequest, address: ReplyAddress)>()
+    private var isReading = false
+    private let budget = CopyBudget()
+
+    let context: NodeContext
+    private let links: Links
+    private let replicas: Replicas
+
+    init(_ context: NodeContext, _ links: Links, _ replicas: Replicas) {
+        self.context = context
+        self.links = links
+        self.replicas = replicas
+    }
+
+    func serve(_ request: BackupRequest, _ address: ReplyAddress) {
+        guard phase == .running, waiting.count < Self.maximumWaiting else {
+            return replicas.refuse(address, shard: .directory, phase == .running ? .overloaded : .unavailable)
+        }
+        waiting.append((request, address))
+        serveWaiting()
+    }
+
+    /// Serves the requests that the copy rate allows now. Call it in every tick.
+    func serveWaiting() {
+        while !isReading, now >= budget.due, let (request, address) = waiting.popFirst() {
+            guard links.connections[address.connection] != nil else { continue }
+            var isAtOnce = true
+            isReading = true
+            read(request) { [unowned self] reply in
+                links.send(reply, to: address)
+                budget.spend(reply.bytes.count, rate: replicas.copyRate, now: now)
+                isReading = false
+                if !isAtOnce { serveWaiting() }
+            }
+            isAtOnce = false
+        }
+    }
+
+    private func read(_ request: BackupRequest, then: @escaping (BackupReply) -> Void) {
+        var reply = BackupReply(founding: context.map.founding, mapNumber: context.map.number)
+        func respond(_ bytes: Slab) {
+            reply.bytes = bytes
+            then(reply)
+        }
+        guard reply.mapNumber <= request.mapNumber else { return respond(context.map.slab) }
+        guard let group = replicas.groups[request.shard], !group.lacksState, replicas.isLogBegun(of: group),
+            group.raft.halted == nil
+        else { return then(reply) }
+        reply.applied = group.appliedEnd
+        reply.isCurrent = group.raft.leaderIsLive && group.catchUp.isLevel(applied: group.applied, now: now)
+        switch request.part {
+        case .base: respond(replicas.base(of: group)?.slab ?? .empty)
+        case .entries(let index): replicas.readEntries(after: index, into: reply, then: then)
+        case .checkpoint(let index, let offset):
+            replicas.runs.read(
+                .checkpoint(group.shard, index), offset: offset, count: BackupPart.chunkBytes, then: respond)
+        case .run(let name, let offset):
+            replicas.runs.read(.run(name), offset: offset, count: BackupPart.chunkBytes, then: respond)
+        }
+    }
+}
+
+extension Group {
+    var appliedEnd: LogEnd { LogEnd(shard, index: head.index, term: head.term, ledgerTime: lastLedgerTime) }
+}
+
+extension Replicas {
+    /// The checkpoint from which this replica could replay the kept days; `nil` while it lacks some of that.
+    fileprivate func base(of group: Group) -> BackupBase? {
+        let checkpoints = log.checkpoints(of: group.shard).map(\.index).filter { $0 <= group.applied }
+        let opening = dayOpenings(of: group).min() ?? checkpoints.last?.next ?? LogIndex(1)
+        var base = BackupBase(through: group.appliedEnd, checkpoint: checkpoints.first { $0 < opening } ?? .zero)
+        base.first = base.checkpoint.next
+        if let gap = log.missing(of: group.shard, from: base.first).last {
+            guard let later = checkpoints.last(where: { $0 >= gap.through }) else { return nil }
+            base.checkpoint = later
+            base.first = min(max(opening, gap.through.next), later.next)
+        }
+        guard let shard = group.clearing else { return base }
+        guard shard.missingRunRecords == 0, shard.hasTriedBackfill || missingEntries(of: shard).isEmpty else {
+            return nil
+        }
+        base.runs = shard.idRuns.soundNames + shard.refundRuns.soundNames
+        return base.runs.count <= BackupBase.maximumRuns ? base : nil
+    }
+
+    /// Reads the entry at `index` for its mark, and then the entries of one term after it.
+    fileprivate func readEntries(after index: LogIndex, into reply: BackupReply, then: @escaping (BackupReply) -> Void)
+    {
+        var reply = reply
+        let applied = reply.applied
+        let shard = reply.applied.shard
+        guard index < applied.index else {
+            if index == applied.index { reply.previous = applied }
+            return then(reply)
+        }
+        let known = log.checkpoints(of: shard).map { ($0.index, $0.term) } + [log.start(of: shard)]
+        reply.previous = LogEnd(shard, index: index, term: known.first { $0.0 == index }?.1 ?? .zero, ledgerTime: .zero)
+        let readFollowing: EntryReader = { [unowned self] previous, _ in
+            if let entry = previous.first {
+                let header = entry.kind == .data ? EntryHeader.peek(entry.payload.bytes) : nil
+                reply.previous.term = entry.term
+                reply.previous.ledgerTime = header?.ledgerTime ?? .zero
+            }
+            let respond: EntryReader = { entries, _ in
+                reply.term = entries.first?.term ?? .zero
+                let given = entries.prefix(Limits.maximumRecords).prefix {
+                    $0.index <= applied.index && $0.term == reply.term
+                }
+                reply.bytes = Piece.bytes(of: given)
+                then(reply)
+            }
+            readLog(shard, from: index.next, maxBytes: context.configuration.repairReplyBytes, then: respond)
+        }
+        if index == .zero {
+            readFollowing([], nil)
+        } else {
+            readLog(shard, from: index, maxBytes: 1, then: readFollowing)
+        }
+    }
+}

@@ -1,0 +1,120 @@
+import DequeModule
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
+
+/// The leader of the directory. Like a `ShardLeader`, it lives as long as one leadership.
+final class DirectoryLeader: NodePart {
+    let context: NodeContext
+    let links: Links
+    let replicas: Replicas
+    let group: Group
+    private let replica: DirectoryShard
+    var ledger: DirectoryLedger { replica.ledger }
+    /// Ledger time and ordinal for the next command.
+    var sequence: EntrySequence
+    /// Whether this leader has proposed the cluster's secret in its term.
+    private var hasProposedSecret = false
+    /// What this leader has recalled from the shards, while the epoch has not begun.
+    var recalling = Recalling()
+    /// Who waits for the result of a command, oldest first. For what the leader does by itself this is nobody.
+    private(set) var waiting = Deque<(index: LogIndex, term: Term, reply: ReplyAddress)>()
+
+    init(of replica: DirectoryShard, _ context: NodeContext, _ links: Links, _ replicas: Replicas) {
+        self.context = context
+        self.links = links
+        self.replicas = replicas
+        self.replica = replica
+        group = replica.group
+        sequence = replica.ledger.sequence
+        replica.cutOffAppliedAt = replica.cutOffAppliedAt ?? context.now
+    }
+
+    /// Logs what a leader decides by itself.
+    func tick() {
+        if ledger.epoch == context.map.epoch {
+            proposeSecret()
+            keepSchedule()
+        } else {
+            recall()
+        }
+        keepLogFresh()
+    }
+
+    /// The first leader of a new cluster logs the cluster's secret.
+    ///
+    /// A leader that is ready has applied everything that was committed before. So if an earlier leader's secret was
+    /// committed, this leader knows it and proposes none.
+    private func proposeSecret() {
+        guard ledger.secret == .none, group.isReady, !hasProposedSecret, !replicas.isDiskFull,
+            group.mayPropose(in: context)
+        else { return }
+        var builder = EntryBuilder()
+        let isAdded = builder.add(context.configuration.secret)
+        precondition(isAdded, "an empty entry has room for a secret")
+        let payload = sequence.seal(&builder, wall: wall, flush: false)
+        if case .accepted = replicas.propose(payload, in: group) { hasProposedSecret = true }
+    }
+
+    /// Cuts off when the schedule says so. There is one such command at a time, because the next one depends on it.
+    private func keepSchedule() {
+        guard group.isReady, !replicas.isDiskFull, !waiting.contains(where: { $0.reply.isNobody }),
+            group.mayPropose(in: context), let operation = dueCutOff()
+        else { return }
+        var builder = EntryBuilder()
+        let isAdded = builder.add(operation)
+        precondition(isAdded, "an empty entry has room for a window operation")
+        _ = log(&builder, reply: .nobody)
+    }
+
+    /// If the clock has gone back behind the last cut-off, it cannot say when the next one is due. Elapsed time can.
+    private func dueCutOff() -> WindowOperation? {
+        guard wall < ledger.cutOffAt, let cutOffAppliedAt = replica.cutOffAppliedAt else {
+            return ledger.dueCutOff(at: wall)
+        }
+        let seconds = UInt64(ledger.scheduleSeconds)
+        guard now - cutOffAppliedAt >= .seconds(seconds) else { return nil }
+        return ledger.dueCutOff(at: WallTime(ledger.cutOffAt.rawValue + seconds * 1_000_000))
+    }
+
+    /// Logs an empty entry if the log `isStale`.
+    private func keepLogFresh() {
+        guard group.isReady, !replicas.isDiskFull, context.isStale(sequence.ledgerTime), group.mayPropose(in: context)
+        else { return }
+        var builder = EntryBuilder()
+        _ = replicas.propose(sequence.seal(&builder, wall: wall, flush: false), in: group)
+    }
+
+    /// Logs a command. The reply follows when the command is applied.
+    ///
+    /// - Returns: false if this replica is losing its leadership. Then there is no reply.
+    func log(_ builder: inout EntryBuilder, reply: ReplyAddress) -> Bool {
+        let payload = sequence.seal(&builder, wall: wall, flush: false)
+        guard case .accepted(let index, let term) = replicas.propose(payload, in: group) else { return false }
+        waiting.append((index, term, reply))
+        return true
+    }
+
+    /// Sends the result of the command in an entry that was just applied.
+    func reply(to entry: RaftEntry) {
+        guard let command = waiting.first, command.index <= entry.index else { return }
+        guard command.index == entry.index, command.term == entry.term, let reply = replica.replies.first else {
+            preconditionFailure("a command was replaced by another entry")
+        }
+        waiting.removeFirst()
+        switch reply {
+        case .change(let result): links.send(result, to: command.reply)
+        case .window(let result): links.send(result, to: command.reply)
+        case .map(let result): links.send(result, to: command.reply)
+        }
+    }
+
+    /// Refuses every command that is not applied yet, in doubt: the next leader may still commit the command.
+    func refuseAll() {
+        for command in waiting where !command.reply.isNobody {
+            replicas.refuse(command.reply, shard: group.shard, .notLeader, inDoubt: true)
+        }
+        waiting.removeAll()
+    }
+}

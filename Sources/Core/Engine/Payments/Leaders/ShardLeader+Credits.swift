@@ -1,0 +1,154 @@
+import SuanpanClearingModel
+import SuanpanLedger
+
+/// How a leader handles numbered credit batches. As the source, the leader sends each batch until the destination
+/// confirms the batch. As the destination, the leader accepts each batch once and confirms the batch after applying it.
+extension ShardLeader {
+    /// The first entry of an epoch begins all streams again. Until then a leader leaves them alone.
+    private var exchangesCredits: Bool { isReady && ledger.epoch == group.raft.term.epoch }
+
+    /// Sends closed batches that the destination's leader has not received yet, and the confirmations that this shard
+    /// owes. If a message cannot be sent now, the leader tries again after the next tick.
+    func sendCredits() {
+        guard mayOweCredits, exchangesCredits else { return }
+        mayOweCredits = false
+        for destination in 1..<outgoing.count { sendBatches(to: ShardID(UInt16(destination))) }
+        for source in 1..<incoming.count where incoming[source].owesConfirmation {
+            let shard = ShardID(UInt16(source))
+            guard let confirmation = ledger.confirmation(for: shard) else { continue }
+            if exchange.deliver(.confirmation(confirmation), to: shard) { incoming[source].owesConfirmation = false }
+        }
+    }
+
+    private func sendBatches(to destination: ShardID) {
+        let slot = Int(destination.rawValue)
+        let last = ledger.lastClosed(to: destination).number
+        guard last > ledger.confirmed(by: destination).number else { return }
+        let target = links.leaders[destination]?.node
+        if target != outgoing[slot].target || now - outgoing[slot].lastSent >= Limits.creditResendInterval {
+            outgoing[slot].target = target
+            outgoing[slot].sent = .zero
+        }
+        guard last > outgoing[slot].sent, target != nil else { return }
+        for batch in ledger.unconfirmedBatches(to: destination) where batch.number > outgoing[slot].sent {
+            guard exchange.deliver(.batch(batch), to: destination) else { return }
+            outgoing[slot].sent = batch.number
+            context.metrics.creditBatchesSent += 1
+        }
+        outgoing[slot].lastSent = now
+    }
+
+    /// Receives a batch from another shard's leader. The leader accepts only the next batch of the stream. If the batch
+    /// was applied before, the leader confirms it again. If an earlier batch is missing, the leader ignores this batch,
+    /// because the source will send both again.
+    ///
+    /// A batch that contradicts the stream (`mismatch`) is also logged. So every replica halts the stream and reports
+    /// it.
+    ///
+    /// This shard may have lost the entry with a batch that it had confirmed. The source no longer has this batch, so
+    /// the stream stops although it is not halted. The leader notices the gap.
+    func receive(_ batch: CreditBatch) {
+        guard exchangesCredits else { return }
+        isQuiet = false
+        let slot = Int(batch.source.rawValue)
+        let gap = incoming[slot].gap
+        incoming[slot].gap = nil
+        switch ledger.admission(of: batch, after: incoming[slot].staged) {
+        case .alreadyApplied:
+            // The batch may be in the log without being applied. Then the confirmation must wait until it is applied.
+            guard batch.number <= ledger.incomingCursor(from: batch.source).number else { return }
+            RareEvent.creditBatchRepeated.happened()
+            if batch.number <= incoming[slot].inherited, let leader = links.leaders[batch.source],
+                leader.term > batch.sourceTerm
+            {
+                RareEvent.creditBatchRepeatedAfterFailovers.happened()
+            }
+            incoming[slot].owesConfirmation = true
+            mayOweCredits = true
+        case .apply, .waitsForDirectory, .waitsForWindow, .mismatch:
+            guard incoming[slot].waiting.count < Limits.maximumUnconfirmedBatches else { return }
+            incoming[slot].staged = batch.cursor
+            incoming[slot].waiting.append(batch)
+        case .notYet: incoming[slot].gap = (gap?.since ?? now, now)
+        case .otherEpoch, .halted, .wrongDestination: break
+        }
+    }
+
+    /// Receives a confirmation from the destination's leader. The shard forgets the confirmed batches only after the
+    /// confirmation has gone through this shard's log.
+    func receive(_ confirmation: CreditConfirmation) {
+        guard exchangesCredits, confirmation.source == shard else { return }
+        let slot = Int(confirmation.destination.rawValue)
+        let number = confirmation.cursor.number
+        guard number > ledger.confirmed(by: confirmation.destination).number, number > outgoing[slot].stagedConfirmation
+        else { return }
+        if let waiting = outgoing[slot].waitingConfirmation, waiting.cursor.number >= number { return }
+        outgoing[slot].waitingConfirmation = confirmation
+        isQuiet = false
+    }
+
+    func receive(_ update: DirectoryUpdate) {
+        guard isReady, waitingUpdate == nil, update.after == ledger.directoryCursor else { return }
+        if ledger.secret != .none, update.secret != .none, update.secret != ledger.secret {
+            // The directory has lost what it had decided, and began anew. The shard keeps the secret that it has.
+            context.emit(.secretRefused, of: shard, ["action": "suanpan audit"])
+        }
+        waitingUpdate = update
+        isQuiet = false
+    }
+
+    /// Fetches directory changes, and prepares the markers that are due.
+    ///
+    /// - Parameter newest: the newest directory version that this node knows of, and the node that has it.
+    func tick(
+        newest: (version: DirectoryVersion, node: NodeID)
+    ) {
+        guard isReady else { return }
+        mayOweCredits = true
+        if !isQuiet { isQuiet = isAtRest(exchange.windows) }
+        if owesTime() { isQuiet = false }
+        // On a full disk, timeouts wait like credits and markers. Many thousands of them may be due.
+        if !replicas.isDiskFull { endOverdue() }
+        pullDirectory(newest)
+        learnRules(newest: newest.version)
+        // No business day opens or closes before the directory's first page of the epoch. Then it does at once.
+        guard ledger.secret != .none, ledger.newestDirectory.epoch >= context.map.epoch else { return }
+        let isCheckDue = markersCheckedAt.map { now - $0 >= .seconds(1) } ?? true
+        guard isCheckDue || !waitingMarkers.isEmpty else { return }
+        // While the clock is unverified, the leader drops its markers. Otherwise they would be logged later, when the
+        // clock is trusted again.
+        guard group.mayStamp(in: context) else { return waitingMarkers = [] }
+        guard isCheckDue, waitingMarkers.isEmpty, hasCalendar(newest.version) else { return }
+        markersCheckedAt = now
+        waitingMarkers = ledger.dueMarkers(at: wall)
+        if !waitingMarkers.isEmpty { isQuiet = false }
+    }
+
+    /// Whether the shard has the calendar that was the newest one when the check of the markers became due.
+    ///
+    /// While the shard had no leader, operators may have extended a business day. If the shard closed the day before it
+    /// has this change, the day would be closed for good. The check waits neither for later changes of the directory,
+    /// nor for a version that no connected node has any more.
+    private func hasCalendar(_ newest: DirectoryVersion) -> Bool {
+        let awaited = min(awaitedCalendar ?? newest, newest)
+        awaitedCalendar = ledger.newestDirectory < awaited ? awaited : nil
+        return awaitedCalendar == nil
+    }
+
+    private func pullDirectory(
+        _ newest: (version: DirectoryVersion, node: NodeID)
+    ) {
+        let cursor = ledger.directoryCursor
+        if cursor >= newest.version { return directoryPull = nil }
+        if let pull = directoryPull, pull.cursor == cursor, now - pull.sentAt < .milliseconds(500) { return }
+        directoryPull = (now, cursor)
+        if newest.node == me.node {
+            if let update = replicas.directoryUpdate(after: cursor) { receive(update) }
+            return
+        }
+        links.sendFrame(.directoryPull, to: newest.node) {
+            $0.id(shard)
+            $0.id(cursor)
+        }
+    }
+}

@@ -1,0 +1,46 @@
+import SuanpanClearingModel
+import SuanpanWire
+
+/// A shard that was away may have missed a suspension or a block. So it takes the directory's changes before it takes
+/// new payments. It serves everything else meanwhile, because after a recovery the directory waits for the shards.
+extension ShardLeader {
+    /// A ready leader calls this in every tick.
+    func learnRules(newest: DirectoryVersion) {
+        if now >= replica.rules.paysUntil, replica.rules.learning.map({ $0.since < replica.rules.paysUntil }) ?? true {
+            replica.rules.learning = (now, nil)
+        }
+        if let (since, named) = replica.rules.learning {
+            let version = named ?? (hasHeardDirectory(since: since) ? newest : nil)
+            replica.rules.learning = version.map { ledger.directoryVersion >= $0 } == true ? nil : (since, version)
+            let givesUp =
+                now - since >= RulesWatch.patience && ledger.directoryCursor >= newest
+                && ledger.directoryVersion.epoch >= context.map.epoch
+            guard replica.rules.learning == nil || givesUp || now < replica.rules.paysUntil else { return }
+        }
+        replica.rules.paysUntil = now + RulesWatch.absence
+    }
+
+    var rulesBlocker: Blocker? {
+        guard let since = replica.rules.learning?.since, now - since >= RulesWatch.patience else { return nil }
+        let advice = "start the nodes of the directory"
+        guard now >= replica.rules.paysUntil else {
+            let why = "the directory has not responded, so payments may miss its last suspensions and blocks"
+            return Blocker(.rulesUnconfirmed, why, do: advice)
+        }
+        return Blocker(
+            .rulesAwaited, "new payments wait for the rules of the directory",
+            do: "\(advice); or, to pay by the old rules: suanpan cluster pay-without-directory")
+    }
+
+    /// Whether a ready leader of the directory has named its version since about this time.
+    private func hasHeardDirectory(since: MonotonicTime) -> Bool {
+        if replicas.directory?.group.isReady == true { return replicas.servedDirectory != nil }
+        return links.peers.contains { peer in
+            // After a pause, the sockets have old notices. The echo shows their age.
+            guard let notice = peer.notice, let sentAt = notice.echo, since - sentAt <= Limits.heartbeatInterval * 2
+            else { return false }
+            return notice.directoryVersion.epoch == context.map.epoch
+                && notice.leads.contains { $0.shard.isDirectory && $0.commit != nil }
+        }
+    }
+}

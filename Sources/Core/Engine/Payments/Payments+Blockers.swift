@@ -1,0 +1,156 @@
+import SuanpanClearingModel
+import SuanpanLedger
+import SuanpanRaft
+import SuanpanWire
+
+/// Reports what blocks payments or settlement in the groups that this node leads. Credits that have halted are in
+/// `windowStatus`.
+extension Payments {
+    /// From this fill on, a table counts as full. Shares refuse single participants before the table has no row left.
+    private static let fullRatio = 0.9
+    /// In microseconds. A change of the leader alone can put ledger time ahead by twice `Limits.clockTolerance`.
+    private static let aheadTolerance: UInt64 = 2_000_000
+
+    /// What blocks a group; empty if this node does not lead it. O(participants + reservations).
+    func blockers(of shard: ShardID) -> [Blocker] {
+        guard let group = replicas.groups[shard], group.isReady else { return [] }
+        // Everything else is only a consequence.
+        if group.awaitsDate(in: context) { return [replicas.clockAheadOfLog(of: group)] }
+        var found = leader(of: shard).map(blockers) ?? []
+        found += [replicas.forkBlocker(of: group), leader(of: shard)?.rulesBlocker].compactMap { $0 }
+        if let ahead = ledgerAheadMicros(of: group), ahead > Self.aheadTolerance {
+            found.append(
+                Blocker(
+                    .ledgerTimeAhead,
+                    "ledger time is \(ahead / 1_000_000) s ahead of the clock, so payments with an acceptBy may fail",
+                    do: "check the clocks; if they are right, wait that long"))
+        }
+        return found + group.ledger.tableFills.filter { $0.ratio >= Self.fullRatio }.map(Blocker.init)
+    }
+
+    /// By how many microseconds ledger time is ahead of the clock; `nil` if this node does not lead the group.
+    func ledgerAheadMicros(of group: Group) -> UInt64? {
+        group.isReady ? max(group.lastLedgerTime, wall).rawValue - wall.rawValue : nil
+    }
+
+    private func blockers(of leader: ShardLeader) -> [Blocker] {
+        let shard = leader.replica
+        func named(_ shards: [ShardID]) -> String {
+            (shards.count == 1 ? "shard " : "shards ") + shards.map(\.description).joined(separator: " ")
+        }
+        var found: [Blocker] = []
+        if leader.sequence.recordRoom < Limits.maximumRecords {
+            found.append(Blocker(.ordinalsUsedUp, "no ordinals are left for payments", do: Blocker.newCluster))
+        }
+        if hasStoppedTimeouts(leader) {
+            found.append(
+                Blocker(
+                    .timeoutsStopped, "timeouts do not run, so money stays reserved",
+                    do: replicas.isDiskFull ? "free space on node \(me.node)" : "suanpan cluster logs \(me.node)"))
+        }
+        if shard.missingRunRecords > 0, replicas.peersWithAllRuns(of: shard.group).isEmpty {
+            found.append(
+                Blocker(
+                    .runsMissing, "runs are missing or damaged, so some old ids and refunds are unavailable",
+                    do: "start the other nodes of the shard, or restore the files"))
+        }
+        if shard.areRunsBehind {
+            found.append(
+                Blocker(
+                    .runsBehind, "runs wait for the disk, so new payments are refused",
+                    do: "check the speed and the free space of the disk of node \(me.node)"))
+        }
+        let network = "check the network between the leaders of the shards"
+        let silent = windowWatch.unconfirming(shard, now: now)
+        if !silent.isEmpty {
+            found.append(Blocker(.creditsDelayed, "credits to \(named(silent)) are not confirmed", do: network))
+        }
+        if windowWatch.isLate(shard, now: now) {
+            let window = shard.ledger.closedThrough.next
+            let awaited = named(shard.ledger.awaitedShards)
+            found.append(
+                Blocker(.windowNotClosing, "window \(window) cannot close without credits of \(awaited)", do: network))
+        }
+        return found
+    }
+
+    /// Whether a payment is long overdue, although this leader has had the time to end it.
+    private func hasStoppedTimeouts(_ leader: ShardLeader) -> Bool {
+        guard now - (leader.group.leaderSince ?? now) >= WindowWatch.timeout else { return false }
+        let time = leader.timeOfDeadlines().rawValue
+        let timeout = WindowWatch.timeout.nanoseconds / 1_000
+        return time > timeout && !leader.ledger.overdue(at: WallTime(time - timeout), atMost: 1).isEmpty
+    }
+
+    // MARK: Availability
+
+    /// Whether this node leads the shard, and has been unable to decide for two seconds.
+    func isStalled(_ shard: ShardID) -> Bool {
+        guard let group = replicas.groups[shard], group.isLeader else { return false }
+        let silence = group.clearing.flatMap { canDecide($0) ? nil : $0.availability.silence(now: now) }
+        return silence ?? stall(of: group) >= .seconds(2)
+    }
+
+    /// Whether this node leads the shard, and would decide a payment that came now.
+    func canDecide(_ shard: ClearingShard) -> Bool {
+        let group = shard.group
+        guard group.isReady, !replicas.isDiskFull, !shard.areRunsBehind, !shard.ledger.openDays.isEmpty,
+            now < shard.rules.paysUntil, group.mayStamp(in: context), stall(of: group) < .milliseconds(500)
+        else { return false }
+        return Quorum.outcome(of: group.raft.membership) { voter in
+            voter.node == me.node
+                || links.peer(voter.node)?.heardAt.map { now - $0 < ShardAvailability.longestGap } == true
+        } == .won
+    }
+
+    /// How long a leader has waited for its oldest entry that is not applied.
+    private func stall(of group: Group) -> MonotonicTime.Span {
+        now - ((group.isReady ? leader(of: group.shard)?.proposed.first?.entry.closedAt : group.leaderSince) ?? now)
+    }
+
+    /// Notes what keeps authorisations waiting: a leader that is stalled, or a follower that lags or has just fallen
+    /// silent. Runs at every heartbeat.
+    func watchDelays() {
+        for shard in replicas.groups.clearing where shard.isReady {
+            var isDelayed = false
+            for (position, other) in shard.group.comparison.others.enumerated() {
+                guard let heard = links.peer(other.node)?.heardAt else { continue }
+                if now - heard <= ShardAvailability.longestGap,
+                    shard.group.applied - other.claim.applied.index <= 2 * Limits.maximumInflightEntries
+                {
+                    shard.group.comparison.others[position].promptAt = now
+                } else if let promptAt = other.promptAt, now - promptAt < .seconds(2) {
+                    // After this time, its subscribers have left.
+                    isDelayed = true
+                }
+            }
+            if isDelayed || stall(of: shard.group) > ShardAvailability.longestGap {
+                shard.availability.noteDelay(now: now)
+            }
+        }
+    }
+}
+
+extension Blocker {
+    fileprivate static let newCluster = "continue in a new cluster with more shards"
+
+    fileprivate init(_ fill: TableFill) {
+        let (kind, refused, advice): (Kind, String, String) =
+            switch fill.table {
+            case .days: (.daysUnsettled, "", "suanpan window cut-off; suanpan settle")
+            case .reservations: (.reservationsFull, "payments with authorisation", "find the banks that do not respond")
+            case .ordinals: (.ordinalsFull, "all payments", Self.newCluster)
+            case .windows: (.windowsFull, "cut-offs", "suanpan settle")
+            case .participants: (.participantsFull, "new participants", "plan a new cluster with fewer shards per node")
+            case .permissions: (.permissionsFull, "new permissions", "use permissions for all debtors of a kind")
+            case .merchants: (.merchantsFull, "new merchants", "plan a second cluster")
+            case .blocks: (.blocksFull, "new blocks", "suanpan oversight block list; remove those that have ended")
+            }
+        let percent = min(Int(fill.ratio * 100), 100)
+        let why =
+            fill.table == .days
+            ? "old business days are not settled, so they stay and fill the disks"
+            : "the table of \(fill.table) is \(percent)% full, and at 100% it refuses \(refused)"
+        self.init(kind, why, do: advice)
+    }
+}

@@ -1,0 +1,231 @@
+import SuanpanClearingModel
+import SuanpanRaft
+import SuanpanWire
+
+/// The path of a payment through the leader. The leader checks the payment in the receive buffer, copies it once into
+/// the open entry, and replies when the entry is applied.
+extension Payments {
+    func submit(_ submit: Submit, bytes: Int, _ reply: ReplyAddress, _ connection: Connection) {
+        guard let group = replicas.groups[submit.shard], let shard = group.clearing else {
+            return replicas.refuse(
+                reply, shard: submit.shard, replicas.groups.isClearing(submit.shard) ? .notLeader : .wrongShard)
+        }
+        guard let leader = leader(of: submit.shard) else { return replicas.refuseAsFollower(reply, group) }
+        if phase != .running { return replicas.refuse(reply, shard: submit.shard, .shuttingDown) }
+        if replicas.isDiskFull {
+            RareEvent.diskFullRefused.happened()
+            shard.availability.countRefused(submit.count, now: now)
+            return replicas.refuse(
+                reply, shard: submit.shard, .diskFull, message: "the node's disk is full: free space or move the leader"
+            )
+        }
+        if let refused = check(submit, connection.authority) {
+            return replicas.refuse(
+                reply, shard: submit.shard, refused.code, record: refused.record, message: refused.message)
+        }
+        if replicas.refusesForDate(reply, group) { return shard.availability.countRefused(submit.count, now: now) }
+        if now >= shard.rules.paysUntil, submit.debitsAnew {
+            shard.availability.countRefused(submit.count, now: now)
+            return replicas.refuse(
+                reply, shard: submit.shard, .unavailable, message: "the shard waits for the directory")
+        }
+        let account = connection.account
+        guard shard.queue.hasRoom(for: submit.count, of: account),
+            connection.pendingRequests < Limits.connectionWindowRequests,
+            connection.pendingBytes + bytes <= Limits.connectionWindowBytes, duplicateCheck.hasRoom(for: account),
+            !shard.areRunsBehind && !isFlooded(leader, by: account) || submit.onlyEndsPayments
+        else {
+            shard.availability.countRefused(submit.count, now: now)
+            return replicas.refuse(reply, shard: submit.shard, .overloaded)
+        }
+        shard.queue.add(submit.count, to: account)
+        connection.pendingRequests += 1
+        connection.pendingBytes += bytes
+        let request = PendingRequest(reply: reply, count: submit.count, bytes: bytes, account: account)
+        admit(request, submit.records, RunSearch(shard), to: leader)
+    }
+
+    /// Whether full entries have waited long for the pipeline, and this account has its part in them. A sender that
+    /// keeps to its limit (`Admission` in the client) never causes that. One that ignores it must not delay the others.
+    private func isFlooded(_ leader: ShardLeader, by account: Account) -> Bool {
+        guard leader.replica.queue[account] >= Limits.maximumRecords / 4, let oldest = leader.closed.first else {
+            return false
+        }
+        return now - oldest.entry.closedAt > .milliseconds(200)
+    }
+
+    /// Looks the records up, and puts them into the open entry together with their facts. If that needs the disk, the
+    /// request waits, and later requests pass it. Then it comes here again.
+    private func admit(
+        _ request: PendingRequest, _ records: UnsafeRawBufferPointer, _ search: RunSearch, to leader: ShardLeader
+    ) {
+        var search = search
+        let shard = search.shard
+        guard leader.open.records + request.count <= leader.sequence.recordRoom else {
+            return refuseQueued(
+                request, of: shard, .notSupported,
+                "shard \(shard.shard) has numbered the \(Ordinal.count) records that it can, and decides "
+                    + "no more: continue in a new cluster with more shards; queries still work")
+        }
+        if !leader.open.hasRoom(records: request.count, atMost: context.configuration.entryRecords) {
+            // Closing an entry stamps it with the time. A stamp from a wrong clock would make all later stamps wrong
+            // too.
+            guard shard.group.mayStamp(in: context) else { return refuseQueued(request, of: shard, .overloaded) }
+            leader.addWaitingSections()
+            leader.close()
+        }
+        if leader.open.records == 0 { leader.sequence.horizon = max(leader.sequence.horizon, shard.horizons.due) }
+        if let earlier = search.horizon, earlier < leader.sequence.horizon { RareEvent.horizonPassedLookUp.happened() }
+        let horizon = leader.sequence.horizon
+        search.horizon = horizon
+        let facts = shard.ledger.facts(for: records, horizon: horizon) { search.find($0, $1, in: $2) }
+        guard !search.isUnreadable else { return refuseUnreadable(request, of: shard) }
+        guard !search.needsDisk else { return readPages(for: request, Slab(copying: records), search) }
+        leader.open.add(request, records: records, facts: facts)
+        leader.queuedRecords += request.count
+        leader.isQuiet = false
+        context.metrics.submittedRecords += UInt64(request.count)
+        context.metrics.facts += UInt64(facts.count)
+    }
+
+    @inline(never)
+    private func readPages(for request: PendingRequest, _ records: Slab, _ search: RunSearch) {
+        pageReads.read(search, for: request) { [unowned self] search in
+            let shard = search.shard
+            guard !search.isUnreadable else { return refuseUnreadable(request, of: shard) }
+            guard let leader = leader(of: shard.shard), phase == .running, !replicas.isDiskFull else {
+                return refuseQueued(request, of: shard, .notLeader)
+            }
+            withExtendedLifetime(records) { admit(request, records.bytes, search, to: leader) }
+        }
+    }
+
+    private func refuseUnreadable(_ request: PendingRequest, of shard: ClearingShard) {
+        RareEvent.runUnavailable.happened()
+        refuseQueued(request, of: shard, .unavailable, "a run with older ids or refunds cannot be read on this replica")
+    }
+
+    /// Refuses a request that has its share of the limits, but is in no entry.
+    private func refuseQueued(
+        _ request: PendingRequest, of shard: ClearingShard, _ code: RefusalCode, _ message: String = ""
+    ) {
+        if code != .notLeader { shard.availability.countRefused(request.count, now: now) }
+        shard.dequeue(request)
+        links.release(request)
+        replicas.refuse(request.reply, shard: shard.shard, code, message: message)
+    }
+
+    /// Checks each record without looking at the ledger. If one record is wrong, the whole request is refused, and none
+    /// of its records is decided.
+    private func check(_ submit: Submit, _ authority: Authority) -> (code: RefusalCode, record: Int, message: String)? {
+        let slots = context.configuration.topology.slots
+        for slot in 0..<submit.count {
+            let instruction = submit[slot]
+            switch instruction.error {
+            case .notSupported: return (.notSupported, slot, instruction.unsupportedPart)
+            case .malformed: return (.malformed, slot, instruction.wrongPart)
+            case nil where instruction.act == .expire:
+                return (.notSupported, slot, "only the shard itself ends a payment whose authorisation has timed out")
+            case nil: break
+            }
+            let sender = instruction.sender
+            guard authority.mayInstruct(sender) || instruction.act == .cancel && authority.operatorName != nil else {
+                return (
+                    .unauthorised, slot,
+                    "the certificate (\(authority.summary)) does not name participant \(sender), who "
+                        + instruction.roleOfSender
+                )
+            }
+            guard slots.route(instruction.id) == submit.shard else {
+                return (.wrongShard, slot, "the id belongs to shard \(slots.route(instruction.id))")
+            }
+        }
+        return nil
+    }
+
+    /// Replies to one request with the decisions of its entry. If the ledger already knows the id of a record, the
+    /// reply must wait for the duplicate check. The same can happen if the business day of a record has closed.
+    func reply(to request: PendingRequest, of entry: RaftEntry, by leader: ShardLeader, decisions: ArraySlice<Decision>)
+    {
+        if request.reply.isNobody {
+            context.metrics.count(decisions)
+            return leader.isEndingOverdue = false
+        }
+        for decision in decisions
+        where decision.statusCode == SubmitStatus.needsDuplicateCheck.rawValue
+            || decision.outcomeCode == Outcome.dayClosed.rawValue
+        {
+            let check = PendingCheck(request, shard: leader.replica, kind: .submit, decisions: Array(decisions))
+            check.responseDelay = leader.responseDelay.milliseconds
+            check.takeRecords(of: entry)
+            return duplicateCheck.start(check)
+        }
+        links.release(request)
+        links.send(
+            decisions, .submitReply, of: leader.shard, delay: leader.responseDelay.milliseconds, to: request.reply)
+    }
+}
+
+extension Submit {
+    /// Whether a record is a new payment or withdrawal.
+    fileprivate var debitsAnew: Bool { (0..<count).contains { self[$0].act == .payment && self[$0].kind != .deposit } }
+
+    /// Whether all records are responses or cancellations, so that the request begins no work.
+    fileprivate var onlyEndsPayments: Bool { (0..<count).allSatisfy { self[$0].act?.isEnd == true } }
+}
+
+extension Instruction {
+    /// The participant that the certificate must name.
+    fileprivate var sender: ParticipantID {
+        switch act {
+        case .accept, .reject: authoriser ?? .none
+        case .cancel: id.debtor
+        case .note where kind == .claim: relatedID.instructing
+        case .note where kind == .inquiry: creditor
+        default: id.instructing
+        }
+    }
+
+    fileprivate var roleOfSender: String {
+        switch act {
+        case .accept, .reject: "authorises this payment"
+        case .cancel: "is the debtor"
+        default: kind == .inquiry ? "inquires" : "instructs this payment"
+        }
+    }
+
+    /// What this version does not support in the record, as a text for people.
+    fileprivate var unsupportedPart: String {
+        guard let kind else {
+            return "there is no kind \(kindCode): payments have the kinds 1 to 5, 6 is a deposit, 7 a withdrawal, 8 a "
+                + "refund, 9 a signing, 32 makes an id void, 33 is a note, 34 a claim, 35 an inquiry, and an "
+                + "authorisation response has the payment's kind + 64 (approval), + 96 (cancellation) or + 128 "
+                + "(decline)"
+        }
+        if id.isNote, kind != .note { return "only a note has the highest bit of the sequence" }
+        return "the flags must be 0, 1 or 2, and this kind of record has no related id"
+    }
+
+    /// What is wrong in the record, as a text for people.
+    fileprivate var wrongPart: String {
+        if id.debtor == .none || id.instructing == .none && kind != .claim {
+            return "the id has no debtor or no instructing participant"
+        }
+        if let wrong = productFieldError { return wrong }
+        switch act {
+        case .payment where kind?.isCash == true:
+            return "a deposit or withdrawal has no authorisation, no timeout, no acceptBy and no creditor"
+        case .payment:
+            return !needsAuthorisation
+                ? "the payment needs no authorisation, so its timeout must be 0"
+                : "the timeout must be 1 to \(Limits.longestTimeout), in units of 100 ms"
+        case .note: return "a request to make an id void has only its id and its kind"
+        case .cancel: return "only a payment that the creditor authorises is cancelled; a debtor declines"
+        default:
+            return !needsAuthorisation
+                ? "the payment needs no authorisation, so it takes no response"
+                : "\(timeoutOrReason) is no reason that a bank may give: see the outcomes "
+                    + "\(Outcome.declineReasons.lowerBound.rawValue) to \(Outcome.declineReasons.upperBound.rawValue)"
+        }
+    }
+}

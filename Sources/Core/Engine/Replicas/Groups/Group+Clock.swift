@@ -1,0 +1,60 @@
+import SuanpanClearingModel
+import SuanpanWire
+
+/// When a leader may use its clock (docs/internals/decisions/0019-timeouts-and-clocks.md).
+extension Group {
+    var lastLedgerTime: WallTime {
+        switch machine {
+        case .clearing(let shard): shard.ledger.lastLedgerTime
+        case .directory(let directory): directory.ledger.lastLedgerTime
+        }
+    }
+
+    /// Whether the clock is days ahead of the log, and no operator has confirmed its date. One entry with this time
+    /// would close all business days for good. So the leader writes none.
+    func awaitsDate(in context: NodeContext) -> Bool {
+        context.clock.isDaysAhead(of: lastLedgerTime) && confirmedDate != context.today
+    }
+
+    /// Whether the node's clock may become the time of an entry.
+    func mayStamp(in context: NodeContext) -> Bool {
+        raft.mayStamp(now: context.now, wall: context.wall) && !awaitsDate(in: context)
+    }
+
+    /// Whether Raft also takes another entry now.
+    func mayPropose(in context: NodeContext) -> Bool {
+        raft.mayPropose(now: context.now, wall: context.wall) && !awaitsDate(in: context)
+    }
+}
+
+extension Replicas {
+    /// What a leader says while it `awaitsDate`.
+    func clockAheadOfLog(of group: Group) -> Blocker {
+        let last = context.configuration.topology.calendar.day(at: group.lastLedgerTime)
+        return Blocker(
+            .clockAheadOfLog,
+            "the clock of node \(me.node) shows \(context.today.compactText), but the log ends on \(last.compactText)",
+            do: "if this date is wrong, set the clocks; if not: suanpan window calendar confirm --date YYYYMMDD")
+    }
+
+    /// Refuses a request that needs an entry, if the group `awaitsDate`. Returns whether it did.
+    func refusesForDate(_ reply: ReplyAddress, _ group: Group) -> Bool {
+        guard group.awaitsDate(in: context) else { return false }
+        let blocker = clockAheadOfLog(of: group)
+        refuse(reply, shard: group.shard, .dateNotConfirmed, message: "\(blocker.why): \(blocker.advice)")
+        return true
+    }
+
+    /// Carries out `Operation.confirmDate`. The log `isStale`, so the next entry follows at once. With that entry, no
+    /// later leader needs the confirmation.
+    func confirm(_ date: BusinessDay, for group: Group) -> OperateReply {
+        guard context.clock.isDaysAhead(of: group.lastLedgerTime) else { return OperateReply(.done) }
+        guard date == context.today else {
+            return OperateReply(
+                .notNow,
+                message: "the clock of node \(me.node) shows \(context.today.compactText), not \(date.compactText)")
+        }
+        group.confirmedDate = date
+        return OperateReply(.started)
+    }
+}
