@@ -50,9 +50,9 @@ extension Copies {
         return replicas.reachableMembers(of: group).allSatisfy { group.missedBy.nodes.contains($0) }
     }
 
-    /// Starts the log after a checkpoint that includes the hole, as a log replay would do. No peer has the missing entries,
-    /// and without this step the replica could never lead again. If another node turns out to have the entries, the
-    /// backfill fetches them later (Backfill.swift).
+    /// Starts the log after a checkpoint that includes the hole, as a log replay would do. No peer has the missing
+    /// entries, and without this step the replica could never lead again. If another node turns out to have the
+    /// entries, the backfill fetches them later (Backfill.swift).
     func pass(_ hole: IndexRange, _ group: Group) {
         // The log may already have a new start after the hole, which is not durable yet.
         guard replicas.isLogBegun(of: group), !group.lacksState, hole.through >= group.raft.firstIndex else { return }

@@ -11,9 +11,9 @@ import SuanpanWire
 ///  last chunk ──▶ ledger complete ──▶ header, sync, rename: the file is a checkpoint now ──▶ durable
 ///             ──▶ the log starts after the snapshot, Raft knows it, the new ledger is used ──▶ installed
 /// ```
-/// Until the checkpoint is durable, the group does not change. After a later crash, the log replay finds the checkpoint and
-/// starts from it, even if the old log contradicts it. The work is divided among the chunks, so that no iteration of
-/// the event loop takes long.
+/// Until the checkpoint is durable, the group does not change. After a later crash, the log replay finds the checkpoint
+/// and starts from it, even if the old log contradicts it. The work is divided among the chunks, so that no iteration
+/// of the event loop takes long.
 final class SnapshotReceiver: NodePart {
     private static let timeout = MonotonicTime.Span.seconds(30)
 

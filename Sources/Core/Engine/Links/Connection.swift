@@ -7,7 +7,8 @@ final class Connection {
         case handshake
         case client
         case peer(ReplicaID)
-        /// One of the two nodes is a newcomer, or is not in the other's map. The connection carries only what mends that.
+        /// One of the two nodes is a newcomer, or is not in the other's map. The connection carries only what mends
+        /// that.
         case outsider
     }
 

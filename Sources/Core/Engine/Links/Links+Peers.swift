@@ -51,7 +51,8 @@ extension Links {
         return peer
     }
 
-    /// Tells the clients that a peer has fallen silent. Subscribers expect no reply, so they would notice it much later.
+    /// Tells the clients that a peer has fallen silent. Subscribers expect no reply, so they would notice it much
+    /// later.
     func warnClients(of silent: Peer) {
         for client in connections.all where !client.isClosing && client.authority.operatorName == nil {
             guard case .client = client.kind, client.authority.backupName == nil else { continue }

@@ -13,7 +13,8 @@ struct PeerFetch {
     /// The peer whose reply is awaited.
     var asked: NodeID? { pending?.node }
 
-    /// Chooses the peer that gets the next request; `nil` = all were tried. The leader has the most work, so it is last.
+    /// Chooses the peer that gets the next request; `nil` = all were tried. The leader has the most work, so it is
+    /// last.
     mutating func ask(among nodes: [NodeID], leader: NodeID?, now: MonotonicTime) -> NodeID? {
         let untried = nodes.filter { !tried.contains($0) }
         pending = (untried.first { $0 != leader } ?? untried.first).map { ($0, now) }

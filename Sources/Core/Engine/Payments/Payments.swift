@@ -159,7 +159,8 @@ final class Payments: NodePart {
         if let shard = group.clearing { subscriptions.fallBehind(shard) }
     }
 
-    /// Sends away the subscribers of a replica that is to be removed. Returns whether no read uses the replica any more.
+    /// Sends away the subscribers of a replica that is to be removed. Returns whether no read uses the replica any
+    /// more.
     func leave(_ shard: ClearingShard) -> Bool {
         for feed in shard.feeds.all { subscriptions.leave(feed, "this replica was removed: try another one") }
         return shard.searches == 0 && subscriptions.past?.shard !== shard && subscriptions.reading !== shard

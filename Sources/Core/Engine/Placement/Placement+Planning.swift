@@ -51,7 +51,7 @@ extension Placement {
         let balancesLeaders = now - max(since, leadersBalancedAt) >= Self.leaderInterval
         var map = context.newestMap
         if case let forks = replicas.forks, forks != map.forks {
-            map.number = map.number + 1
+            map.number += 1
             map.forks = forks
             if propose(map) { context.emit(.mapPlanned, ["change": "record a fork"]) }
             return

@@ -23,8 +23,8 @@ final class LeaderWatch: NodePart {
         reportLeaderless(all)
     }
 
-    /// Reports once why groups on new disks do not bootstrap. Such a group starts only when all its replicas have started
-    /// (RaftReplica+Bootstrap.swift).
+    /// Reports once why groups on new disks do not bootstrap. Such a group starts only when all its replicas have
+    /// started (RaftReplica+Bootstrap.swift).
     private func reportBootstrapWait(_ all: [Group]) {
         guard !hasReportedBootstrapWait, now - startedAt >= .seconds(5) else { return }
         let waiting = all.filter { !$0.raft.awaitedForBootstrap.isEmpty }

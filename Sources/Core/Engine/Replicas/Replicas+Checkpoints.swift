@@ -151,8 +151,8 @@ extension Replicas {
     }
 
     /// Writes one closing mark when nothing was added to the log for half a second. The mark proves that everything
-    /// before it was durable. If a log replay later finds damage there, it does not mistake the damage for a write that a
-    /// crash interrupted.
+    /// before it was durable. If a log replay later finds damage there, it does not mistake the damage for a write that
+    /// a crash interrupted.
     func closeIdleLog() {
         if log.appendedThrough != logEnd.position { logEnd = (log.appendedThrough, now) }
         if now - logEnd.since >= .milliseconds(500) { log.closeIdle(&context.effects.disk) }

@@ -49,8 +49,8 @@ extension Replicas {
 
     func damagedEntries(_ group: Group) -> Int { log.holes(of: group.shard).reduce(0) { $0 + $1.count } }
 
-    /// The oldest checkpoint that includes an entry, because newer checkpoints may turn out to be damaged. It must agree
-    /// with the log and lie outside other holes. Otherwise the log could not continue after it.
+    /// The oldest checkpoint that includes an entry, because newer checkpoints may turn out to be damaged. It must
+    /// agree with the log and lie outside other holes. Otherwise the log could not continue after it.
     func checkpoint(covering entry: LogIndex, of group: Group) -> CheckpointInfo? {
         log.checkpoints(of: group.shard).last {
             entry <= $0.index && $0.index <= min(group.applied, group.raft.commit)

@@ -169,7 +169,8 @@ extension Engine {
                 $0.map.shards(of: $0.me.node).count
             },
             Meter(
-                "suanpan_replicas_held", "Replicas that this node has, learners included.", \.replicas.groups.all.count),
+                "suanpan_replicas_held", "Replicas that this node has, learners included.",
+                \.replicas.groups.all.count),
             .ofShard("suanpan_shard_learner", "1 where this replica is a learner.") { $0.isLearner($1) ? 1 : 0 },
             Meter(
                 "suanpan_node_state",
