@@ -203,6 +203,7 @@ extension Engine {
 
     // MARK: Values that an owner documents
 
+    package var me: ReplicaID { context.me }
     package var map: ClusterMap { context.map }
     package var metrics: EngineMetrics { context.metrics }
     package var scrubber: Scrubber { replicas.scrubber }
