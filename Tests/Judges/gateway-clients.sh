@@ -11,4 +11,4 @@ curl -sSf -K "$SUANPAN_DIR/certificates/participant-3001.curl" -O "$GATEWAY_ADDR
         --additional-properties generateSourceCodeOnly=true \
         && openapi-python-client generate --path openapi.yaml --meta none --output-path python_client
 } >generators.log 2>&1 || { tail -n 30 generators.log >&2; exit 1; }
-PYTHONPATH=$PWD exec python -B "$Tests/Judges/gateway_clients.py"
+PYTHONPATH=$PWD exec python -B "$judges/gateway_clients.py"
