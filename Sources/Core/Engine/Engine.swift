@@ -172,7 +172,7 @@ package final class Engine: NodePart {
 
     // MARK: Events of the replicas
 
-    /// Hands the waiting events to their owners. This must happen before the next frame, log event or entry is handled:
+    /// Hands the waiting events to their owners. This must happen before the next frame, log event or `ApplyTurn`:
     /// a leader that has lost its term must be dropped before its replica applies the entries of another leader.
     func dispatchEvents() {
         while let event = replicas.takeEvent() { dispatch(event) }

@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanWire
 
 /// The connections of a node to its clients and peers, and which node leads each shard. It is the lowest of the five
-/// owners: it greets, sends and refuses, and knows nothing of logs or ledgers.
+/// owners: it greets, sends and refuses, and uses no log or ledger.
 final class Links: NodePart {
     /// Who has introduced itself with a hello, if other owners must know.
     enum Arrival {

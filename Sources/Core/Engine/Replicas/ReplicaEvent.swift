@@ -31,6 +31,6 @@ enum ReplicaEvent {
     case scrubBegan
     /// A group that this node leads has committed a change of its members.
     case membershipCommitted
-    /// From the same entries, a quorum that includes this node has reached another state than the replica.
+    /// From the same entries, a quorum has reached another state than the replica. `by` is a peer in that quorum.
     case stateOutvoted(Group, at: LogIndex, by: NodeID)
 }
