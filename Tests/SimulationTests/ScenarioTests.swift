@@ -189,11 +189,21 @@ struct ScenarioTests {
 
     @Test("one slow node slows nobody else for the whole fault, and no client waits for ever (TigerBeetle)")
     func slowNode() {
+        // A lost packet stalls a link for 200 ms, which is over 1% of one world. So the p99 needs several worlds.
+        let worlds = (UInt64(1)...8).map(latenciesBesideSlowNode)
+        let with = worlds.flatMap(\.with).sorted()
+        let without = worlds.flatMap(\.without).sorted()
+        // A quorum without the slow node has no slack: the slower of two disks counts.
+        #expect(with[with.count * 99 / 100] < 4 * without[without.count * 99 / 100])
+    }
+
+    /// The latencies of one world in microseconds, with a slow node and without it.
+    private func latenciesBesideSlowNode(seed: UInt64) -> (with: [UInt64], without: [UInt64]) {
         let faults = [
             Fault(kind: .slowDisk, at: 1, lasts: 18, node: 2), Fault(kind: .slowNode, at: 1, lasts: 18, node: 2),
         ]
-        let slow = run(faults)
-        let healthy = run([])
+        let slow = run(faults, seed: seed)
+        let healthy = run([], seed: seed)
         expectValid(slow)
         expectValid(healthy)
         #expect(times(.slowNode, slow).count == 1 && times(.slowDisk, slow).count == 1)
@@ -209,11 +219,10 @@ struct ScenarioTests {
         let (with, without) = (latencies(slow), latencies(healthy))
         #expect(with.count > 500 && without.count > 500)
         #expect(with[with.count / 2] < 2 * without[without.count / 2])
-        // A quorum without it has no slack: the slower of two disks counts, and the stall of a lost packet is 200 ms.
-        #expect(with[with.count * 99 / 100] < 4 * without[without.count * 99 / 100])
         #expect(with.last ?? 0 < 300_000)
         // Whatever was wanted has ended, also of its own shards.
         #expect(slow.received.allSatisfy { $0.took < 6_000_000 || $0.isEarly })
+        return (with, without)
     }
 
     /// That a process with the old incarnation is refused is shown with real ones: `aLostDiskComesBackAsANewReplica`.
@@ -284,6 +293,12 @@ struct ScenarioTests {
 
     @Test("what was voided stays so when the delayed first request arrives (any switch without a final void)")
     func delayedRequest() {
+        // By chance, one world has between one and ten such requests.
+        #expect((UInt64(1)...3).map(requestsOvertakenByVoids).reduce(0, +) >= 9)
+    }
+
+    /// Checks the first requests that arrive after their ids were voided, and returns their number.
+    private func requestsOvertakenByVoids(seed: UInt64) -> Int {
         // Between the first client and one node after the other nothing gets through for a while: its payments wait on
         // their way, and meanwhile the other client has some of them voided.
         let firstClient: UInt64 = 3
@@ -291,7 +306,7 @@ struct ScenarioTests {
         let faults = (0..<9).map {
             Fault(kind: .pair, at: 1 + 2 * Double($0), lasts: 1.5, node: 1 + $0 % 3, seed: pair)
         }
-        let story = run(faults) { $0.rate = 800 }
+        let story = run(faults, seed: seed) { $0.rate = 800 }
         expectValid(story)
         var voided: [TransactionID: UInt64] = [:]
         for one in story.received where one.isVoid && one.decision?.outcome == .voided {
@@ -300,9 +315,9 @@ struct ScenarioTests {
         let late = story.received.filter { one in
             !one.isQuery && !one.isVoid && voided[one.id].map { one.sentAt < $0 && $0 < one.at } ?? false
         }
-        #expect(late.count >= 3)
         // Each first request is told of the void, as a duplicate or as another body under the id; none is decided.
         #expect(late.allSatisfy { $0.decision.map { $0.status == .duplicate && $0.outcome == .voided } ?? true })
         #expect(late.contains { $0.decision != nil && $0.took > 500_000 })
+        return late.count
     }
 }
