@@ -8,7 +8,7 @@ import Testing
 /// Files that are short or missing, and the crashes that must not look like that.
 struct LostFileTests {
     enum Loss: CaseIterable {
-        case cutInBatch, cutBetweenBatches, emptied, removed, removedWithSpare, twoRemoved
+        case cutInBatch, cutBetweenBatches, emptied, zeroed, removed, removedWithSpare, twoRemoved
         case cutBeforeSeal, removedBeforeFirstBatch
     }
 
@@ -49,6 +49,7 @@ struct LostFileTests {
         case .cutInBatch: cut(3, to: (12 << 10) + 500)
         case .cutBetweenBatches: cut(3, to: 12 << 10)
         case .emptied: cut(3, to: 0)
+        case .zeroed: harness.disk.overwrite(.segment(3), at: 0, with: repeatElement(0, count: 64 << 10))
         case .removed: harness.disk.delete(.segment(3))
         case .removedWithSpare: for name in [FileName.segment(3), .spareSegment] { harness.disk.delete(name) }
         case .twoRemoved: for number: UInt64 in [2, 3] { harness.disk.delete(.segment(number)) }
@@ -72,6 +73,25 @@ struct LostFileTests {
             for shard in copy.log.shards { copy.log.setFence([], shard: shard) }
             append(to: copy)
             #expect(try recovering(copy) == 0, "after \(steps) steps")
+        }
+    }
+
+    /// Replicas without a term and without entries would found their shards a second time.
+    @Test("a log that has lost everything has a term, unlike a new one", arguments: [0, 4_096, 64 << 10])
+    func aLostLog(zeros: Int) throws {
+        let harness = LogHarness.fresh(segmentBytes: 64 << 10)
+        #expect(try #require(harness.recover()).allSatisfy { $0.raft.hardState.term == .zero })
+        append(to: harness)
+        harness.disk.edit(.segment(1)) { $0 = Array(repeating: 0, count: zeros) }
+        var random = SeededRandom(seed: 3)
+        for steps in 0..<60 {
+            let copy = harness.copy()
+            copy.reopen()
+            for _ in 0..<steps { copy.step() }
+            copy.disk.losePower(&random)
+            for shard in try #require(copy.recover()) {
+                #expect(shard.raft.hardState.term > .zero && shard.raft.fence == .noVote, "after \(steps) steps")
+            }
         }
     }
 

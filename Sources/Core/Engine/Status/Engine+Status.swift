@@ -61,7 +61,12 @@ extension Engine {
         }
         // `leaderlessSince` is up to a second old: the shard may have a leader since then.
         if !group.raft.leaderIsLive, let since = group.leaderlessSince, now - since >= Self.electionWait {
-            return NodeStatus.NotVoting("it has no leader", do: "start the other nodes, or repair the network")
+            // Recovering replicas may be the reason: they elect nobody.
+            let advice =
+                fence.contains(.noVote)
+                ? "start the other nodes; without a quorum: suanpan cluster recover"
+                : "start the other nodes, or repair the network"
+            return NodeStatus.NotVoting("it has no leader", do: advice)
         }
         if fence.contains(.noVote) {
             return NodeStatus.NotVoting("the end of its log may be lost", do: "wait until a leader has recovered it")

@@ -2,7 +2,7 @@ import SuanpanFileFormats
 
 /// What the files say about the end of the log. Two rules tell a lost end from a crash, without any further sync:
 ///
-/// - A segment has its full size on disk before it gets its name. So no crash makes it short.
+/// - A segment has its header and its full size on disk before it gets its name. So no crash erases or shortens it.
 /// - A segment is sealed only while the spare is on disk, and the spare then becomes the next segment. So after a
 ///   crash, a sealed segment is followed by the one or by the other.
 enum LogEnding: Equatable {
@@ -26,6 +26,8 @@ enum LogEnding: Equatable {
         } else if isSealed || spare?.number ?? 0 > next {
             // The missing segment keeps its number, so the gap stays visible.
             self = .lost(next: max(next + 1, spare?.number ?? 0))
+        } else if newest.isErased(resolution) {
+            self = .lost(next: next)
         } else if newest.fileSize >= newest.size {
             self = .open
         } else {

@@ -200,8 +200,10 @@ final class LogReplay {
                 ending = LogEnding(reader, resolution, spare: spare)
             }
             for item in resolution.items { replay(item, segment: number) }
-            // The next segment may name the end of a short one, although its first batch, with the fences, is torn.
-            let isEndLost = if case .lost = ending { true } else { !reader.isNewest && reader.fileSize < reader.size }
+            // The next segment may name the end of a short or erased one, although its first batch, with the fences,
+            // is torn.
+            let lacksEnd = reader.fileSize < reader.size || reader.isErased(resolution)
+            let isEndLost = if case .lost = ending { true } else { !reader.isNewest && lacksEnd }
             if isEndLost {
                 replay(.damage(offset: resolution.end, shards: .all, hardShards: .all), segment: number)
             }

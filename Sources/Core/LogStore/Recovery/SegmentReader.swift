@@ -35,6 +35,7 @@ struct SegmentReader {
     /// Whether the table is damaged. The reader then scans the batches. If the footer is damaged too, the first batch
     /// of the next segment shows where the batches of this segment end.
     private(set) var isTableDamaged = false
+    private var isHeaderDamaged = true
 
     var number: UInt64 { scan.number }
     /// The size that the file should have, and the one that it really has.
@@ -79,6 +80,9 @@ struct SegmentReader {
         read(.segmentHeader, offset: 0, count: FileHeader.bytes, &disk)
     }
 
+    /// Whether the file has neither its header nor a batch, for example because it reads as zeros.
+    func isErased(_ resolution: Resolution) -> Bool { isHeaderDamaged && resolution.end == FileHeader.bytes }
+
     private mutating func read(
         _ step: Step, of segment: UInt64? = nil, offset: Int, count: Int, _ disk: inout DiskRequests
     ) {
@@ -111,7 +115,8 @@ struct SegmentReader {
             try owner.check(header, of: .segment(number))
             // A header with another segment number was written to the wrong file, so its size may be wrong too. The
             // segment can still be used, because each batch contains its own address.
-            if header.number == number { scan.size = header.size }
+            isHeaderDamaged = header.number != number
+            if !isHeaderDamaged { scan.size = header.size }
         }
         read(.tableFooter, offset: size - TableFooter.size, count: TableFooter.size, &disk)
     }

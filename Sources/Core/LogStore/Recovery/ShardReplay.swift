@@ -249,6 +249,10 @@ struct ShardReplay {
         {
             tail.start.membership = same.membership
         }
+        // A log without a term and without entries counts as a new disk, and replicas on new disks found their shard
+        // anew. The lost log records may have had both, so such a log enters the first term. Entering a term promises
+        // nothing, and the opening of the next segment or generation makes it durable together with the fence.
+        if isHardStateSuspect, tail.hard.term == .zero { tail.hard.term = Term(1) }
         // A vote depends on the hard state and on the end of the log. If one of them is suspect, the replica must not
         // vote.
         if isEndSuspect || isHardStateSuspect {

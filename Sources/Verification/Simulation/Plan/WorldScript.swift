@@ -15,6 +15,8 @@ package enum WorldScript: String, CaseIterable, Sendable {
     case repairedReplicaRestarts
     /// A leader loses its log, and keeps a checkpoint of the present term.
     case onlyCheckpointsRemain
+    /// The only segment of a lone replica is emptied. The node starts twice without it, and then gets its files back.
+    case onlyLogIsEmptied
     /// The leader dies, and the only other replica with its last entries starts on an old image of its disk.
     case oldImageMeetsLaggard
     /// The sorted runs of a leader vanish while it uses them.
@@ -41,6 +43,11 @@ extension WorldParameters {
             nodes = 1
             replicas = 1
             spares = 1
+        case .onlyLogIsEmptied:
+            nodes = 1
+            replicas = 1
+            segmentBytes = 8 << 20
+            checkpointBytes = 8 << 20
         case .staleLeaderReturns, .oldImageMeetsLaggard: break
         case .leaderInheritsMove: spares = 1
         case .moveAfterCompaction:

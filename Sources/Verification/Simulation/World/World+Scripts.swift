@@ -23,6 +23,7 @@ extension World {
             case .moveAfterCompaction: try moveCompactedShard()
             case .repairedReplicaRestarts: try restartAroundRepair()
             case .onlyCheckpointsRemain: try eraseLogOfLeader()
+            case .onlyLogIsEmptied: try emptyOnlySegment()
             case .oldImageMeetsLaggard: try copyBackBesideLaggard()
             case .leaderLosesRuns: try eraseRunsOfLeader()
             case .replicaWithoutRunsLeads: try electReplicaWithoutRuns()
@@ -205,6 +206,26 @@ extension World {
         restart(victim, as: replica, on: image)
         // The two must not elect a leader in this time.
         _ = run(until: now + 2_000_000)
+    }
+
+    private func emptyOnlySegment() throws(MissedEvent) {
+        let victim = machines[0]
+        let replica = victim.replica!
+        crash(victim, power: true, downFor: nil)
+        let image = victim.disk.image()
+        victim.disk.put([], as: .segment(1))
+        noteDamage(of: victim, .damage, "the only segment emptied")
+        // The second start finds an undamaged log, if the first one has removed the empty segment.
+        for _ in 1...2 {
+            start(victim)
+            try wait("the replica runs") { raft(on: victim) != nil }
+            // The replica must not found its shard anew in this time.
+            _ = run(until: now + 3_000_000)
+            crash(victim, power: true, downFor: nil)
+        }
+        victim.disk = image
+        checker.copiedBackAlone(replica, image)
+        start(victim)
     }
 
     private func eraseLogOfLeader() throws(MissedEvent) {
