@@ -86,7 +86,7 @@ struct Admission {
         if responseDelay > .zero { reserved += Double(count) }
         let delay = wait.nanoseconds
         sample.sum = sample.sum + delay
-        sample.count = sample.count + 1
+        sample.count += 1
         sample.least = min(sample.least, delay)
     }
 

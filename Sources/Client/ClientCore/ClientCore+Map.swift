@@ -98,7 +98,8 @@ extension ClientCore {
     /// The position of a node of the map in `nodes`.
     func position(of id: NodeID) -> Int? { nodes.firstIndex { $0.site.id == id && !$0.isAbsent } }
 
-    /// The position of a node in `nodes`. A new one gets its route and its connections, and is absent until a map has it.
+    /// The position of a node in `nodes`. A new one gets its route and its connections, and is absent until a map has
+    /// it.
     ///
     /// - Parameter width: the connections of each identity; `nil` = as many as most nodes have.
     mutating func place(_ id: NodeID, width: Int? = nil) -> Int {

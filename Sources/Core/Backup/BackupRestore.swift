@@ -114,7 +114,7 @@ package struct BackupRestore {
         _ = try? Piece.scan(bytes, after: piece.before, term: piece.end.term) { entry, _, payload in
             if entry.index <= index {
                 mark = entry
-                skipped = skipped + 8 + payload.count
+                skipped += 8 + payload.count
             }
         }
         guard own?.agrees(with: mark) ?? true else { throw conflict }

@@ -89,7 +89,8 @@ package struct Planner {
         return preference(by: leaders.map { Double($0?.recordsPerSecond ?? 0) }, above: Self.busyLoad)
     }
 
-    /// Why a decommission or a rebalance makes no progress, or a dead node keeps its replicas. One line for each reason.
+    /// Why a decommission or a rebalance makes no progress, or a dead node keeps its replicas. One line for each
+    /// reason.
     package var blockers: [String] {
         var found = census.moves.compactMap { progress in
             progress.blocker.map { "\(progress.move.shard.name) waits: \($0)" }

@@ -203,13 +203,13 @@ struct JournalFormat {
             repeat {
                 memory[count] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
                 rest = rest / 10
-                count = count + 1
+                count += 1
             } while rest > 0
             var last = count - 1
             while first < last {
                 memory.swapAt(first, last)
-                first = first + 1
-                last = last - 1
+                first += 1
+                last -= 1
             }
         }
     }

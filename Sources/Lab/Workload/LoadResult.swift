@@ -82,7 +82,8 @@ package struct LoadResult: Codable, Hashable, Sendable {
     package init() {}
 
     package var decidedPerSecond: Double { Double(decidedInTime) / max(seconds, 1e-3) }
-    /// The same without the decisions that blame a bank. They are quick, and would make an overloaded cluster look good.
+    /// The same without the decisions that blame a bank. They are quick, and would make an overloaded cluster look
+    /// good.
     package var servedPerSecond: Double {
         Double(decidedInTime - min(decidedInTime, availability.unserved[.bankBlamed] ?? 0)) / max(seconds, 1e-3)
     }

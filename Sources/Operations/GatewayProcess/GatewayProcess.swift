@@ -50,8 +50,8 @@ package struct GatewayProcess: Sendable {
         }
     }
 
-    /// Without a participant, the gateway has no certificate for the nodes, and nobody can call it. It is healthy all the
-    /// same: a new cluster is installed before it has participants.
+    /// Without a participant, the gateway has no certificate for the nodes, and nobody can call it. It is healthy all
+    /// the same: a new cluster is installed before it has participants.
     private func awaitParticipant() async throws {
         Terminal.note(
             "\(workspace.gatewayPath) has no participant. Waiting until 'suanpan gateway add PARTICIPANT' adds one")

@@ -4,7 +4,8 @@ import SuanpanConfiguration
 import SuanpanFiles
 
 extension Workspace {
-    /// Makes `topology.yaml` and `cluster.json` name the nodes and placements of a map, unless they have seen a newer one.
+    /// Makes `topology.yaml` and `cluster.json` name the nodes and placements of a map, unless they have seen a newer
+    /// one.
     package func follow(_ map: ClusterMap) throws(Failure) {
         guard try map.number > state().mapNumber, FileStore.exists(topologyFile) else { return }
         try update { state throws(Failure) in

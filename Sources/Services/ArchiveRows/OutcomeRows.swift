@@ -140,8 +140,8 @@ package struct OutcomeRows {
         var last = end - 1
         while first < last {
             (first.pointee, last.pointee) = (last.pointee, first.pointee)
-            first = first + 1
-            last = last - 1
+            first += 1
+            last -= 1
         }
         skip(1)
     }

@@ -7,7 +7,8 @@ import SuanpanService
 import SuanpanTLS
 import SuanpanWire
 
-/// A node that has an incarnation and a map. Sockets and engine run on one event loop; disk operations run on other threads.
+/// A node that has an incarnation and a map. Sockets and engine run on one event loop; disk operations run on other
+/// threads.
 ///
 /// ```
 ///  sockets ──▶ SecureConnection ──▶ Engine ──▶ effects ──▶ DiskThreads (log, read) ──▶ completions ──▶ Engine

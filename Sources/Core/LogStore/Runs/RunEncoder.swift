@@ -86,7 +86,7 @@ package final class RunEncoder {
                 let home = firstPage &+ Int(truncatingIfNeeded: fingerprint.multipliedFullWidth(by: homePages).high)
                 while number < home || count == perPage {
                     completeBlock(number, count: count)
-                    number = number + 1
+                    number += 1
                     count = 0
                 }
                 Self.copy(item, to: page + 2 + count &* words, words)
@@ -108,7 +108,7 @@ package final class RunEncoder {
     package func finish() {
         while pageCount > 0 || pageNumber < header.firstPage + header.homePages {
             completeBlock(pageNumber, count: pageCount)
-            pageNumber = pageNumber + 1
+            pageNumber += 1
             pageCount = 0
         }
         flush(before: pageNumber)
@@ -190,7 +190,7 @@ package final class RunEncoder {
                         for word in 0..<words { (item[word], before[word]) = (before[word], item[word]) }
                         if before == target { break }
                         item = before
-                        before = before - words
+                        before -= words
                     }
                 }
             }

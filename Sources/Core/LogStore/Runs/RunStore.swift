@@ -144,7 +144,7 @@ package final class RunStore {
         while done < items, idle < sets.count {
             nextSet = (nextSet + 1) % sets.count
             let work = sets[nextSet].step(now: now, room: room)
-            done = done + work
+            done += work
             idle = work > 0 ? 0 : idle + 1
         }
         return done

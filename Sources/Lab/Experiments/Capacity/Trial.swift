@@ -25,8 +25,8 @@ package struct Trial: Codable, Hashable, Sendable {
     /// The part of the time in which the latency was within the SLO.
     package var shareWithinSLO = 0.0
     package var availability = Availability()
-    /// The part that the ledger rejected for a reason that the mix does not intend, such as a lack of liquidity. This is
-    /// no error of the SLO, but it is less work than a payment.
+    /// The part that the ledger rejected for a reason that the mix does not intend, such as a lack of liquidity. This
+    /// is no error of the SLO, but it is less work than a payment.
     package var unintended = 0.0
     /// Payments in flight at the end, and by how many a second their number grew.
     package var inFlight = 0.0

@@ -235,8 +235,9 @@ extension RunRecord {
     /// No shorter wait is an outage, and every longer one is. In seconds.
     static let doubtfulWaits = 0.01...0.5
 
-    /// Sets `outages`, without the waits that a shard has even without a fault, because banks and disks take their time.
-    /// An outage is twice as long as the shard's longest wait in a typical second of the baseline, or misses a limit.
+    /// Sets `outages`, without the waits that a shard has even without a fault, because banks and disks take their
+    /// time. An outage is twice as long as the shard's longest wait in a typical second of the baseline, or misses a
+    /// limit.
     package mutating func findOutages(among waits: [Outage]) {
         let certain = scenario.limits.values.compactMap(\.outage).reduce(Self.doubtfulWaits.upperBound, min)
         let shortest = Dictionary(grouping: waits, by: \.shard).mapValues { waits in

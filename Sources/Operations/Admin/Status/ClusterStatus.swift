@@ -304,7 +304,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         return lags.filter { !unknown.contains($0.key) }
     }
 
-    /// Whether a node runs, but is not in sync in some shard. If the other nodes stopped now, payments would wait for it.
+    /// Whether a node runs, but is not in sync in some shard. If the other nodes stopped now, payments would wait for
+    /// it.
     package func isBehind(_ node: Node) -> Bool { !shards(behindOn: node).isEmpty }
 
     /// The shards with a leader in which the replica of a running node is not in sync. A replica is in sync if it keeps

@@ -1,8 +1,8 @@
 import SuanpanAudit
 import SuanpanClearingModel
 
-/// Raft §5.2, figure 3. A voter that was cut off may still ask a removed replica for its vote. So the rule holds only if
-/// that replica keeps its promises.
+/// Raft §5.2, figure 3. A voter that was cut off may still ask a removed replica for its vote. So the rule holds only
+/// if that replica keeps its promises.
 struct ElectionSafety: Invariant {
     static let rule = "a term has at most one leader (Raft §5.2), and a removed replica keeps its term, vote and log"
     private(set) var tally = Tally()

@@ -165,7 +165,7 @@ extension Subscriptions {
         let isSlow = mayWait(from: past.next, of: shard)
         var room = isSlow ? Limits.feedBusyRecords : context.configuration.feedRecords
         var isUpToDate = false
-        room = room + extraRecords
+        room += extraRecords
         lastExtraRecords = extraRecords
         extraRecords = 0
         while room > 0 {
