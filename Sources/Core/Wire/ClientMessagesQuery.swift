@@ -4,13 +4,18 @@ import SuanpanClearingModel
 public struct Query: Request, Hashable {
     public typealias Reply = QueryReply
     public static let frameType = FrameType.query
+    /// How long a leader holds a query that `waits`. It is too short for a client to take the node for silent.
+    public static let longestWait = MonotonicTime.Span.milliseconds(75)
 
     public var shard: ShardID
     public var ids: [TransactionID]
+    /// Whether the leader may hold its reply while the first id is reserved: a long poll.
+    public var waits: Bool
 
-    public init(shard: ShardID, ids: [TransactionID]) {
+    public init(shard: ShardID, ids: [TransactionID], waits: Bool = false) {
         self.shard = shard
         self.ids = ids
+        self.waits = waits
     }
 
     public init(_ id: TransactionID, in slots: SlotMap) { self.init(shard: slots.route(id), ids: [id]) }
@@ -19,7 +24,12 @@ public struct Query: Request, Hashable {
     public func target(_ slots: SlotMap) -> RequestTarget { .leader(shard) }
 
     public static let blank = Query(shard: .directory, ids: [])
-    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) { try coder.records(&shard, &ids) }
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&shard)
+        try coder.field(&waits, "request flags")
+        try coder.zeros(1, "request flags")
+        try coder.records(&ids)
+    }
 }
 
 /// A decision for each id of a `Query`, in the same order. Its status is `decided`, `notFound` or `expired`.
@@ -36,7 +46,9 @@ public struct QueryReply: ClientMessage, Hashable {
 
     public static let blank = QueryReply(shard: .directory, decisions: [])
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
-        try coder.records(&shard, &decisions)
+        try coder.field(&shard)
+        try coder.zeros(2, "request flags")
+        try coder.records(&decisions)
     }
 }
 
@@ -86,10 +98,8 @@ public struct FetchReply: ClientMessage, Hashable {
 }
 
 extension FieldCoder {
-    /// The layout of a `submit`, with other records.
-    fileprivate mutating func records(_ shard: inout ShardID, _ records: inout [some WireValue]) throws(WireError) {
-        try field(&shard)
-        try zeros(2, "request flags")
+    /// The end of a `submit`, with other records.
+    fileprivate mutating func records(_ records: inout [some WireValue]) throws(WireError) {
         try list(&records, "record count", atMost: Limits.maximumRecords)
         try check(!records.isEmpty, "record count", 0)
     }

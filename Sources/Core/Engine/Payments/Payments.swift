@@ -109,6 +109,7 @@ final class Payments: NodePart {
         let newest = replicas.newestDirectory
         for leader in shardLeaders { leader.tick(newest: newest) }
         pageReads.tick()
+        queries.tick()
         subscriptions.tick()
     }
 

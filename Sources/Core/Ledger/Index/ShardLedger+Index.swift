@@ -86,6 +86,9 @@ extension ShardLedger {
         return count == 0 ? nil : ordinals.lowerBound + Int(fingerprint(id) % count)
     }
 
+    /// Whether this payment waits for its authoriser.
+    package func isReserved(_ id: TransactionID) -> Bool { reservations.find(id, fingerprint(id)) != nil }
+
     /// Whether the record at this ordinal has reserved a payment that still waits.
     package func isReserved(_ id: TransactionID, at ordinal: Ordinal) -> Bool {
         reservations.find(id, fingerprint(id)).map { reservations[$0].ordinal == ordinal } ?? false

@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanLedger
 import SuanpanWire
 
 /// Serves linearizable queries for payments and positions. A reply always includes everything that was committed before
@@ -6,13 +7,14 @@ import SuanpanWire
 /// replica must apply all entries up to the commit index of that moment. Reads write nothing to the log.
 final class Queries: NodePart {
     enum Want {
-        case query([TransactionID])
+        /// If it has a time, the reply is held until then, or until the first id is no longer reserved.
+        case query([TransactionID], holdUntil: MonotonicTime?)
         case fetch(TransactionID)
         case position(ParticipantID)
         /// Only the certainty that this replica has applied everything that the shard has decided.
         case barrier(then: (Connection) -> Void)
 
-        var count: Int { if case .query(let ids) = self { ids.count } else { 1 } }
+        var count: Int { if case .query(let ids, _) = self { ids.count } else { 1 } }
     }
 
     private struct Read {
@@ -23,10 +25,22 @@ final class Queries: NodePart {
         var index: LogIndex?
     }
 
+    /// A confirmed query that waits for the end of a reservation.
+    private struct HeldQuery {
+        var ids: [TransactionID]
+        var request: PendingRequest
+        var account: Account
+        var until: MonotonicTime
+    }
+
     /// The ids that are being looked up.
     private(set) var ids = Shares(limit: Limits.maximumReads)
     /// The waiting reads of each shard, by their token.
     private var waiting: [[UInt64: Read]]
+    /// The held queries of each shard. All are looked at after each apply, so their number is bounded. A query beyond
+    /// its sender's share is served at once.
+    private var held: [[HeldQuery]]
+    private var holds = Shares(limit: 2_048)
 
     let context: NodeContext
     private let links: Links
@@ -39,6 +53,7 @@ final class Queries: NodePart {
         self.replicas = replicas
         self.duplicateCheck = duplicateCheck
         waiting = Array(repeating: [:], count: replicas.groups.shardCount)
+        held = Array(repeating: [], count: replicas.groups.shardCount)
     }
 
     // MARK: Requests
@@ -55,7 +70,8 @@ final class Queries: NodePart {
                     reply, shard: query.shard, .wrongShard, record: slot, message: "the id belongs to shard \(home)")
             }
         }
-        read(.query(query.ids), of: query.shard, bytes: bytes, reply, connection)
+        let end = query.waits ? now + Query.longestWait : nil
+        read(.query(query.ids, holdUntil: end), of: query.shard, bytes: bytes, reply, connection)
     }
 
     /// Accepts a read. The read counts towards its connection's limits until it is served, because each id of a query
@@ -93,8 +109,31 @@ final class Queries: NodePart {
     /// Serves the reads whose index is applied now.
     func serve(_ group: Group) {
         let slot = Int(group.shard.rawValue)
+        if !held[slot].isEmpty { serveHeld(group) }
         guard !waiting[slot].isEmpty, let shard = group.clearing else { return }
         for token in waiting[slot].keys.sorted() { serve(token, shard) }
+    }
+
+    func tick() {
+        guard holds.used > 0 else { return }
+        for group in replicas.groups.all { serveHeld(group) }
+    }
+
+    /// Serves the held queries whose reservation has ended, or whose time is over.
+    private func serveHeld(_ group: Group) {
+        guard let shard = group.clearing else { return }
+        for query in takeHeld(group, where: { $0.until <= now || !shard.ledger.isReserved($0.ids[0]) }) {
+            duplicateCheck.start(check(query.ids, for: .query, shard, query.request))
+        }
+    }
+
+    private func takeHeld(_ group: Group, where isDue: (HeldQuery) -> Bool) -> [HeldQuery] {
+        let slot = Int(group.shard.rawValue)
+        let first = held[slot].partition(by: isDue)
+        let due = Array(held[slot][first...])
+        held[slot].removeLast(due.count)
+        for query in due { holds.add(-1, to: query.account) }
+        return due
     }
 
     private func serve(_ token: UInt64, _ shard: ClearingShard) {
@@ -102,7 +141,12 @@ final class Queries: NodePart {
         guard let read = waiting[slot][token], let index = read.index, index <= shard.group.applied else { return }
         waiting[slot][token] = nil
         switch read.want {
-        case .query(let ids): duplicateCheck.start(check(ids, for: .query, shard, read.request))
+        case .query(let ids, let until):
+            guard let until, now < until, let account = read.request.account, holds.hasRoom(for: 1, of: account),
+                shard.ledger.isReserved(ids[0])
+            else { return duplicateCheck.start(check(ids, for: .query, shard, read.request)) }
+            holds.add(1, to: account)
+            held[slot].append(HeldQuery(ids: ids, request: read.request, account: account, until: until))
         case .fetch(let id):
             let check = check([id], for: .fetch, shard, read.request)
             check.isOfStranger = links.connections[read.request.reply.connection]?.authority.maySee(id) == false
@@ -151,5 +195,9 @@ final class Queries: NodePart {
 
     func failAll(_ group: Group) {
         for token in waiting[Int(group.shard.rawValue)].keys.sorted() { fail(token, group) }
+        for query in takeHeld(group, where: { _ in true }) {
+            end(query.request)
+            replicas.refuse(query.request.reply, shard: group.shard, .notLeader)
+        }
     }
 }
