@@ -26,10 +26,10 @@ struct VersionTests {
         // A later program takes the place of node 3.
         cluster.kill(NodeID(3))
         let peer = TestPeer(ReplicaID(3), of: cluster.machine(NodeID(1)), cluster)
-        peer.sendNotice(schema: 14)
+        peer.sendNotice(schema: 15)
         cluster.settle()
         let refusal = try #require(peer.client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && peer.client.connection == nil)
-        #expect(refusal.message.hasPrefix("node 3 writes entries of schema 14, and node 1 of schema 13"), "\(refusal)")
+        #expect(refusal.message.hasPrefix("node 3 writes entries of schema 15, and node 1 of schema 14"), "\(refusal)")
     }
 }
