@@ -33,6 +33,7 @@ let sources: [Target] = [
     systemLibrary("Support/COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
     cLibrary("Support/CPlatform"),
     systemLibrary("Support/CQREncode", pkgConfig: "libqrencode", apt: "libqrencode-dev"),
+    systemLibrary("Support/CReaper"),
     systemLibrary("Support/CSQLite", pkgConfig: "sqlite3", apt: "libsqlite3-dev"),
     library("Support/Text", imports: "CJansson", "ClearingModel"),
     library("Support/Digests", imports: "COpenSSL", "ClearingModel"),
@@ -111,8 +112,9 @@ let sources: [Target] = [
 
     // Local processes, load, simulated parties and experiments.
     coldLibrary(
-        "Lab/Supervisor", imports: "Admin", "CPlatform", "ClearingModel", "CommandSupport", "Configuration", "Faults",
-        "Files", "SuanpanClient", "Text", "Wire", "Workspace", "ServiceLifecycle", "Subprocess", "SystemPackage"),
+        "Lab/Supervisor", imports: "Admin", "CPlatform", "CReaper", "ClearingModel", "CommandSupport", "Configuration",
+        "Faults", "Files", "SuanpanClient", "Text", "Wire", "Workspace", "ServiceLifecycle", "Subprocess",
+        "SystemPackage"),
     library(
         "Lab/Workload", imports: "CPlatform", "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "Text",
         "Wire", "Histogram", "NIOCore", "NIOPosix"),

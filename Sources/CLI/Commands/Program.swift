@@ -18,6 +18,7 @@ import SuanpanWorkspace
 /// Reads the command line and runs the command. Every error becomes one message and one exit code.
 package enum Program {
     package static func main() -> Never {
+        UserProgram.reapIfAsked()
         Supervisor.attachIfChild()
         Limits.check()
         TLSContext.keepLibraryAtExit()
@@ -82,7 +83,7 @@ package enum Program {
             return ExitStatus.ok
         }
         let failure = isRepeated ? failure(for: error).inRetry : failure(for: error)
-        Terminal.report(failure, asJSON: CommandLine.arguments.contains("--json"))
+        Terminal.report(failure, asJSON: CommandLine.arguments.prefix { $0 != "--" }.contains("--json"))
         return failure.exitCode
     }
 
