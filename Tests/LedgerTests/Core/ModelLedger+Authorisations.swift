@@ -78,7 +78,7 @@ extension ModelLedger {
         return outcome
     }
 
-    /// A bank that responds to a cancelled payment is online.
+    /// A bank that responds to a cancelled payment, or with another body, is online.
     mutating func noteResponse(_ record: Instruction, _ ordinal: UInt64) {
         guard record.error == nil, record.act == .accept || record.act == .reject, let party = record.authoriser,
             participants[party] != nil

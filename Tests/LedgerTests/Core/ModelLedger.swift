@@ -124,7 +124,7 @@ struct ModelLedger {
         if isOpen, let before = seen[record.id.day]?[print] {
             let isWaiting = before.id == record.id && before.outcome == .reserved
             guard isWaiting, let ended = end(record, ordinal, ledgerTime) else {
-                if before.outcome == .voided { noteResponse(record, ordinal) }
+                if before.outcome == .voided || before.outcome == .reserved { noteResponse(record, ordinal) }
                 return (before.outcome, false, before.ordinal)
             }
             outcome = ended

@@ -70,6 +70,16 @@ struct OfflinePartyTests {
         #expect(submit(4, at: 2_700) == .reserved && submit(5, at: 2_700) == .reserved)
     }
 
+    @Test("stays online if it has responded with another body, although the request times out")
+    func signOfLife() {
+        #expect(submit(1, at: 0) == .reserved)
+        var other = request(1).rejecting(.debitDeclined)
+        other.reference += 1
+        driver.expectKnown(other, .reserved)
+        #expect(driver.decide(request(1).expiring, at: later(1_500)).outcome == .debtorTimeout)
+        #expect(submit(2, at: 1_600) == .reserved)
+    }
+
     @Test("can have no more requests pending than the shard has room for others")
     func quota() {
         // Each of these requests counts twice, because the bank is both sender and authoriser.

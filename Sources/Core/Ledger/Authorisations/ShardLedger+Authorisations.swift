@@ -160,10 +160,11 @@ extension ShardLedger {
         }
     }
 
-    /// A record has the id of a voided payment. If it is an authorisation response, its bank is online.
+    /// A record has the id of a voided payment, or of a reserved one that it cannot end. If it is an authorisation
+    /// response, its bank is online.
     ///
     /// Otherwise one participant could keep a bank offline for all others: it would send the one probe that the bank
-    /// gets in a second, and cancel it at once.
+    /// gets in a second, and cancel it at once. And a bank can let one request time out without looking dead.
     @inline(never)
     func noteResponse(_ record: Instruction, _ ordinal: UInt64) {
         guard record.error == nil, record.act == .accept || record.act == .reject,

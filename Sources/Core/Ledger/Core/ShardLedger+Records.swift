@@ -112,7 +112,9 @@ extension ShardLedger {
                 guard found.outcomeCode == Outcome.reserved.rawValue,
                     let ending = end(record.instruction, ordinal, fingerprint, day: row, context)
                 else {
-                    if found.outcomeCode == Outcome.voided.rawValue { noteResponse(record.instruction, ordinal) }
+                    if found.outcomeCode == Outcome.voided.rawValue || found.outcomeCode == Outcome.reserved.rawValue {
+                        noteResponse(record.instruction, ordinal)
+                    }
                     decision.pointee.outcomeCode = found.outcomeCode
                     decision.pointee.statusCode = SubmitStatus.needsDuplicateCheck.rawValue
                     decision.pointee.index = found.ordinal.rawValue

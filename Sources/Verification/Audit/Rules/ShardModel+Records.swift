@@ -34,7 +34,9 @@ extension ShardModel {
                     let found = outcomes.find(id, fingerprint: fingerprint)
                     if let earlier = decision(of: id, fingerprint, replayed: found.ordinal) {
                         use(earlier, as: .id, id, at: ordinal)
-                        if earlier.outcome == Outcome.voided.rawValue, rule.isResponse(record) {
+                        if earlier.outcome == Outcome.voided.rawValue || earlier.outcome == Outcome.reserved.rawValue,
+                            rule.isResponse(record)
+                        {
                             noteResponse(record, ordinal)
                         }
                         repeated += 1

@@ -128,7 +128,7 @@ extension ShardModel {
         return (outcome, reservation.ordinal)
     }
 
-    /// The authoriser responds to a voided payment. Nothing changes but what the shard knows of the authoriser.
+    /// The authoriser responds, and ends no reservation. Nothing changes but what the shard knows of the authoriser.
     func noteResponse(_ answer: RecordBytes, _ ordinal: UInt64) {
         let authoriser = accountRows.find(answer.authoriser)
         guard authoriser >= 0 else { return }
