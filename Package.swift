@@ -63,6 +63,7 @@ let sources: [Target] = [
     coldLibrary("Clearing/Codes", imports: "CQREncode", "ClearingModel", "Digests", "Text"),
     coldLibrary("Clearing/FX", imports: "ClearingModel", "ClientCore", "SQL", "Text", "Wire"),
     library("Clearing/ISO20022", imports: "CLibXML2", "ClearingModel", "Digests", "Settlement", "Text"),
+    library("Clearing/TestAccounts", imports: "ClearingModel", "Digests"),
     coldLibrary(
         "Clearing/Products", imports: "ClearingModel", "ClientCore", "Codes", "Settlement", "SuanpanClient", "Wire"),
 
@@ -75,8 +76,8 @@ let sources: [Target] = [
     library(
         "Services/Gateway", imports: "CPlatform", "ClearingModel", "ClientCore", "Codes", "Digests", "Embedded", "FX",
         "GatewayModel", "GatewayStore", "HTTP", "ISO20022", "Meters", "Products", "SQL", "Service", "Settlement",
-        "SuanpanClient", "TLS", "Text", "Wire", "DequeModule", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
-        "ServiceLifecycle"),
+        "SuanpanClient", "TLS", "TestAccounts", "Text", "Wire", "DequeModule", "Logging", "NIOCore", "NIOHTTP1",
+        "NIOPosix", "ServiceLifecycle"),
     coldLibrary(
         "Services/Cards", imports: "ClearingModel", "HTTP", "Meters", "SQL", "Service", "SuanpanClient", "TLS", "Text",
         "Wire", "DequeModule", "Logging", "NIOCore", "NIOPosix"),
@@ -119,8 +120,8 @@ let sources: [Target] = [
         "Lab/Workload", imports: "CPlatform", "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "Text",
         "Wire", "Histogram", "NIOCore", "NIOPosix"),
     library(
-        "Lab/SimulatedBanks", imports: "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "Text", "Wire",
-        "Workload", "DequeModule", "NIOCore", "NIOPosix"),
+        "Lab/SimulatedBanks", imports: "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "TestAccounts",
+        "Text", "Wire", "Workload", "DequeModule", "NIOCore", "NIOPosix"),
     coldLibrary(
         "Lab/Experiments", imports: "Admin", "Audit", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
         "Embedded", "FX", "Faults", "Files", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor",
@@ -135,9 +136,9 @@ let sources: [Target] = [
         "CLI/Commands", imports: "Admin", "Audit", "Backup", "Cards", "ClearingModel", "ClientCore", "Codes",
         "CommandSupport", "Configuration", "Console", "Embedded", "Experiments", "FX", "Faults", "Files",
         "GatewayModel", "GatewayProcess", "Growth", "HTTP", "ISO20022", "Node", "Oversight", "Products", "Reports",
-        "SQL", "Service", "Settlement", "SimulatedBanks", "SuanpanClient", "Supervisor", "TLS", "Text", "Wire",
-        "Workload", "Workspace", "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1", "ServiceLifecycle", "Subprocess",
-        "UnixSignals"),
+        "SQL", "Service", "Settlement", "SimulatedBanks", "SuanpanClient", "Supervisor", "TLS", "TestAccounts", "Text",
+        "Wire", "Workload", "Workspace", "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1", "ServiceLifecycle",
+        "Subprocess", "UnixSignals"),
     program("CLI/suanpan", imports: "Commands"),
 
     example("Bank"),

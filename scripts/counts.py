@@ -74,6 +74,7 @@ def main(program, rate, shards="6", seconds="10"):
     banks = None
     try:
         up = [program, "cluster", "up", "--nodes", "3", "--shards", shards, "--gateways", "0", "--detach"]
+        up.append("--no-allow-faults")  # Counts the work of a deployed node.
         up += ["--no-authorisation"]
         subprocess.run(up + cluster, env=environment, capture_output=True, check=True)
         banks = [program, "simulate", "bank", "--latency", "0", "--decline", "0", "--bookings"]

@@ -53,7 +53,7 @@ trap finish EXIT
 trap 'exit 130' INT TERM
 
 step "1. Three nodes clear ten seconds of payments. Offenders hide among them."
-suanpan cluster up --nodes 3 --shards 2 --detach >>log
+suanpan cluster up --nodes 3 --shards 2 --card-link --detach >>log
 # Institution 1 will declare less than it has deposited, and institution 2 more than it has.
 for id in 1 2; do suanpan participants fund $id 900000000.00 --currency CNY >>log; done
 load 10 key.csv 1

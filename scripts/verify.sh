@@ -12,9 +12,9 @@ cd "$(dirname "$0")/.."
 declare -A paths=(
     [simulation]='Sources/(Core|Verification)/|Tests/(Mutations|SimulationTests)/|scripts/mutations'
     [nodes]='Sources/(Operations|Lab/Supervisor|Services/Node)/|Tests/ClusterTests/|cluster/(systemd|compose)/'
-    [payments]='Sources/(Clearing/(Settlement|Codes|FX|Products)|Lab/SimulatedBanks)/'
+    [payments]='Sources/(Clearing/(Settlement|Codes|FX|Products|TestAccounts)|Lab/SimulatedBanks)/'
     [timed]='Sources/(Network|Lab/Workload|Lab/Experiments/(Bench|Capacity))/'
-    [examples]='Sources/CLI/'
+    [examples]='Sources/CLI/|test-your-integration|Judges/integration-page'
     [chaos]='Sources/(Support/Faults|Lab/Experiments/(Books|Chaos|Runner))/|cluster/scenarios/|scripts/chaos'
     [gateway]='Gateway|gateway|Cards|Judges/card|Support/SQL/|openapi'
     [conformance]='ISO20022|Judges/conformance'
@@ -53,7 +53,10 @@ run_slice() {
         nodes) step 'real nodes and their operation' processes --skip "$essential|$timed|$examples|$payments" ;;
         payments) step 'products on real clusters' processes --filter "$payments" --skip "$timed" ;;
         timed) step 'tests that need the whole machine' processes --filter "$timed" --skip "$failover" --jobs 1 ;;
-        examples) step 'examples of the help, and the demo' processes --filter "$examples" --skip "$essential" ;;
+        examples)
+            step 'examples of the help, and the demo' processes --filter "$examples" --skip "$essential"
+            step 'the page "Test your integration"' Tests/Judges/integration-page.sh
+            ;;
         chaos)
             step 'scenarios and random faults' scripts/chaos.sh asymmetric-partition gateways-killed city-moves \
                 two-disks-lost all-cities-lost random

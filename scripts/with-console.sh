@@ -35,7 +35,7 @@ rm -rf "$work"
 mkdir -p "$work"
 trap finish EXIT
 
-"$SUANPAN" cluster up --nodes 6 --shards 12 --allow-faults --detach >/dev/null
+"$SUANPAN" cluster up --nodes 6 --shards 12 --detach >/dev/null
 # Port 0 is any free port. The first line is the address.
 exec {lines}< <(exec "$SUANPAN" console --port 0 2>"$work/console.log")
 export CONSOLE_PROCESS=$!

@@ -4,7 +4,7 @@ import Testing
 /// The card link and the simulated issuer of a new cluster. Tests/Judges/card-test.sh tests the link under faults.
 extension RealProcesses {
     @Test func aForeignCardPays() throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 1, banksAuthorise: true, gateways: 1, "--replicas", "1")
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, banksAuthorise: true, gateways: 1, "--card-link")
         defer { cluster.end() }
         func pay(_ amount: String, card: String = "tok_visitor") throws -> Outcome {
             try cluster.run("pay", "--debtor", "3006", "--card", card, "--creditor", "2", "--amount", amount)

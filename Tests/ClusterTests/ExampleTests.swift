@@ -81,9 +81,7 @@ private struct ExampleShell {
 
     /// Runs a command, and expects that it succeeds. One that runs until Ctrl-C is interrupted once it works.
     @discardableResult
-    func run(_ command: String) throws -> Outcome { try run(command, retries: 3) }
-
-    private func run(_ command: String, retries: Int) throws -> Outcome {
+    func run(_ command: String) throws -> Outcome {
         if command.hasSuffix(" &") {
             // It ends with the cluster.
             _ = try cluster.launch(["bash", "-c", setUp + "exec " + command.dropLast(2)])
@@ -103,10 +101,6 @@ private struct ExampleShell {
             child.signal(SIGINT)
         }
         let outcome = try child.wait(seconds: 180)
-        // The simulated banks decline a few requests by chance.
-        if outcome.code == 1, outcome.out.contains("declined"), retries > 0 {
-            return try run(command, retries: retries - 1)
-        }
         // A measurement on a busy machine may be inconclusive.
         let isMeasurement = command.contains(/^suanpan (load|bench|plan|chaos|demo)/)
         var codes: [Int32] = sign != nil ? [0, 130] : isMeasurement ? [0, 3] : [0]

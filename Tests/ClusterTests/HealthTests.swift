@@ -28,7 +28,7 @@ extension RealProcesses {
     }
 
     @Test func deadBanksGatewaysAndCardLinksAreNotHealthy() throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 1, banksAuthorise: true, gateways: 1, "--replicas", "1")
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, banksAuthorise: true, gateways: 1, "--card-link")
         defer { cluster.end() }
         for (target, text) in [("banks", "the simulated banks are stopped"), ("gateway:1", "gateway 1 is stopped")] {
             try cluster.mustRun(["cluster", "kill", target])

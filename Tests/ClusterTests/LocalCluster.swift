@@ -113,7 +113,8 @@ final class LocalCluster {
         }
     }
 
-    /// A running cluster, every shard with a leader and every participant known.
+    /// A running cluster, every shard with a leader and every participant known. Like a deployed one, it takes no
+    /// faults of links, disks and clocks, unless a flag allows them.
     ///
     /// - Parameter banksAuthorise: whether it has simulated banks, and larger payments need their authorisation.
     /// - Parameter gateways: how many it has. With any, it also has the participants 3001 to 3006.
@@ -125,6 +126,7 @@ final class LocalCluster {
         let numbers =
             ["--nodes", "\(nodes)", "--shards", "\(shards)", "--participants", "30", "--gateways", "\(gateways)"]
             + (banksAuthorise ? [] : ["--no-authorisation"])
+            + (flags.contains("--allow-faults") ? [] : ["--no-allow-faults"])
         var attempts = 3
         while true {
             let cluster = try LocalCluster(diskMegabytes: diskMegabytes, ownNetwork: ownNetwork)

@@ -3,7 +3,7 @@ import Testing
 
 extension RealProcesses {
     @Test func aLoadPlantsPatternsAndPaysFromAbroad() throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 2, banksAuthorise: true, gateways: 1, "--replicas", "1")
+        let cluster = try LocalCluster.up(nodes: 1, shards: 2, banksAuthorise: true, gateways: 1, "--card-link")
         defer { cluster.end() }
         let (key, journal) = ("\(cluster.root)/key.csv", "\(cluster.root)/journal.jsonl")
         let load = try cluster.run(

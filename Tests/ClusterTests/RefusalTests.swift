@@ -11,7 +11,7 @@ extension RealProcesses {
         let second = try node("\(cluster.directory)/node-1/node.yaml")
         #expect(second.code == 1 && second.error.contains("is in use by process"), "\(second)")
 
-        let twice = try cluster.run("cluster", "up")
+        let twice = try cluster.run("cluster", "up", "--allow-faults")
         #expect(twice.code == 1 && twice.failure == .alreadyRunning, "\(twice)")
 
         let ports = try [2, 3].map { try cluster.node($0).listener }

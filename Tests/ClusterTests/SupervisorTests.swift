@@ -10,7 +10,7 @@ extension RealProcesses {
         let cluster = try LocalCluster()
         defer { cluster.end() }
         let limits = TimedProcesses.canLimitCPU ? ["--cpus", "1"] : []
-        let up = Self.up + ["--allow-faults", "--console", "--console-port", "0"] + limits
+        let up = Self.up + ["--card-link", "--console", "--console-port", "0"] + limits
         if isDetached { try cluster.mustRun(up + ["--detach"]) } else { _ = try cluster.upInForeground(up) }
         let payment = Payment(sequence: 1)
         #expect(try cluster.submit(payment).code == 0)
@@ -64,8 +64,8 @@ extension RealProcesses {
         func codes(_ commands: [[String]]) throws -> [Int32] {
             try commands.map { try cluster.start($0) }.map { try $0.wait(seconds: 120).code }
         }
-        #expect(try codes(Array(repeating: Self.up + ["--detach"], count: 3)).count { $0 == 0 } == 1)
-        #expect(cluster.processes.count == 8, "supervisor, nodes, banks, gateway, card link and issuer")
+        #expect(try codes(Array(repeating: Self.up + ["--detach"], count: 3)) == [0, 0, 0])
+        #expect(cluster.processes.count == 6, "supervisor, nodes, banks and gateway")
 
         // Rolling restarts take turns, so a quorum always runs.
         let restarts = try (1...3).map { try cluster.start("cluster", "restart", "\($0)") }

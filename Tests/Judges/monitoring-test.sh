@@ -56,7 +56,7 @@ trap 'exit 130' INT TERM
 begin() {
     end_all
     rm -rf "$files" "$work/data"
-    "$suanpan" cluster up "$@" --no-authorisation --allow-faults --detach >/dev/null
+    "$suanpan" cluster up "$@" --no-authorisation --detach >/dev/null
     for kind in prometheus alerts grafana; do "$suanpan" cluster generate "$kind" --output "$files"; done
     # Prometheus scrapes every second, so that the test need not wait for it.
     sed -i 's/_interval: 5s/_interval: 1s/' "$files/prometheus.yml"
@@ -103,7 +103,7 @@ await_alerts() {
     for name in "$@"; do await "$name" finds "ALERTS{alertname='Suanpan$name'}"; done
 }
 
-begin --topology cluster/local-6.yaml
+begin --topology cluster/local-6.yaml --card-link
 promtool test rules Tests/Judges/monitoring-test.yml
 await "six nodes, a gateway and a card link" finds "count(up == 1) == 8"
 await "a leader of every shard" finds "sum(suanpan_shard_leader) == 13"

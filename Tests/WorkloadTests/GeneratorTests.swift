@@ -167,6 +167,23 @@ struct GeneratorTests {
         #expect((100...300).contains(kinds[.sign] ?? 0))
     }
 
+    @Test("banks can tell the payments of a load, and decline no others by chance")
+    func chanceIsForTheLoad() throws {
+        var generator = try Self.generator(mix: .transfers, authorisations: .none)
+        var banks = BankBehaviour()
+        banks.declines = [.init(.accountBlocked, share: 1)]
+        banks.declinesOnlyLoad = true
+        var random = SeededRandom(seed: 1)
+        for round in 0..<1_000 {
+            _ = generator.next()
+            var payment = generator.instruction
+            #expect(banks.responses(to: payment, at: 0).first?.reason == .accountBlocked)
+            payment.debtorAccount = round % 2 == 0 ? 0 : random.next()
+            payment.creditorAccount = round % 3 == 0 ? 0 : random.next()
+            #expect(banks.responses(to: payment, at: 0).first?.reason == nil)
+        }
+    }
+
     /// The banks decline 4% of the requests.
     @Test(
         "the clearing mix has queries, duplicates and invalid payments in proportion",

@@ -85,10 +85,13 @@ extension SuanpanClient {
         try await send(ClusterRequest(to: .leader(shard))).groups.first { $0.shard == shard }?.openDays
     }
 
-    /// The business day for a new payment in this shard: today, or the first open day if today was closed early.
+    /// The business day for a new payment in this shard: today, unless it was closed early, or an operator has begun
+    /// the next day.
     package func payableDay(of shard: ShardID) async throws(ClientError) -> BusinessDay {
         let today = topology.calendar.day(at: Clocks.wall())
-        return max(today, try await openDays(of: shard)?.lowerBound ?? today)
+        let reply = try await send(ClusterRequest(to: .leader(shard)))
+        guard let open = reply.groups.first(where: { $0.shard == shard })?.openDays else { return today }
+        return max(today, open.lowerBound, min(reply.topology.calendar.overrides.openedThrough, open.upperBound))
     }
 
     // MARK: - The directory

@@ -1,5 +1,6 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanTestAccounts
 import SuanpanWorkload
 
 /// How simulated banks respond to authorisation requests. The same request always gets the same responses.
@@ -20,6 +21,8 @@ package struct BankBehaviour: Hashable, Sendable {
     package var tailMilliseconds = 0.0
     /// All other responses are approvals.
     package var declines: [Decline] = []
+    /// Whether `declines` spares the payments that no load has made.
+    package var declinesOnlyLoad = false
     /// In seconds from the start of the banks. A request that comes in this time gets no response.
     package var outage: Range<Double>?
     /// The share of responses that come after the time of their payment.
@@ -54,14 +57,24 @@ package struct BankBehaviour: Hashable, Sendable {
         medianMilliseconds == 0 && late == 0 && contradicting == 0 && repeated == 0 && declines.isEmpty
     }
 
-    /// - Parameter seconds: when the request came, in seconds from the start of the banks.
-    package func responses(to request: Instruction, at seconds: Double) -> BankResponses {
+    /// - Parameters:
+    ///   - seconds: when the request came, in seconds from the start of the banks.
+    ///   - account: the test account that the request names. It leaves nothing to chance.
+    package func responses(to request: Instruction, at seconds: Double, account: TestAccount? = nil) -> BankResponses {
         if let outage, outage.contains(seconds) { return BankResponses() }
+        switch account {
+        case .declining(let reason): return BankResponses(first: BankResponse(reason: reason))
+        case .slow:
+            let approval = BankResponse(delayMilliseconds: TestAccount.slowMilliseconds(for: request))
+            return BankResponses(first: approval, showsLife: true)
+        case .silent: return BankResponses(showsLife: true)
+        case nil: break
+        }
         if isPlain { return BankResponses(first: BankResponse()) }
         let id = request.id
         let parties = UInt64(id.debtor.rawValue) << 32 | UInt64(id.instructing.rawValue)
         var random = SeededRandom(seed: seed ^ parties ^ id.dayAndSequence)
-        let drawn = reason(random.fraction())
+        let drawn = reason(random.fraction()).flatMap { declinesOnlyLoad && !request.isOfLoad ? nil : $0 }
         var first = BankResponse(
             reason: drawn.flatMap { $0.canDecline(request) ? $0 : nil }, delayMilliseconds: delay(&random))
         if random.fraction() < late { first.delayMilliseconds = Self.tooLate(request) }
@@ -118,6 +131,8 @@ package struct BankResponses: Hashable, Sendable {
     /// `nil` = the bank does not respond.
     package var first: BankResponse?
     package var second: BankResponse?
+    /// Whether the bank first sends `TestAccount.signOfLife`.
+    var showsLife = false
 
     /// Turns an approval into a decline.
     mutating func refuse(_ reason: Outcome) {

@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanCommandSupport
+import SuanpanTestAccounts
 import SuanpanWire
 import SuanpanWorkload
 
@@ -16,15 +17,17 @@ import SuanpanWorkload
 struct BankDesk {
     private let behaviour: BankBehaviour
     private let agreements: AgreementBook
+    private let testAccounts: TestAccountTokens?
     private var queue = BankQueue()
     /// Each certificate has two lanes: one for first responses, and one for second responses, whose results do not
     /// count.
     private var outbox: BankOutbox
     private(set) var result = BankResult()
 
-    init(_ behaviour: BankBehaviour, identities: Int, agreements: AgreementBook) {
+    init(_ behaviour: BankBehaviour, identities: Int, agreements: AgreementBook, testAccounts: TestAccountTokens?) {
         self.behaviour = behaviour
         self.agreements = agreements
+        self.testAccounts = testAccounts
         outbox = BankOutbox(lanes: identities * 2)
     }
 
@@ -52,7 +55,9 @@ struct BankDesk {
         _ line: PaymentNotification, lane: Int, at milliseconds: UInt64, _ seconds: Double
     ) throws(Failure) {
         let request = line.payment
-        var responses = behaviour.responses(to: request, at: seconds)
+        let account = request.isOfLoad ? nil : testAccounts?.account(in: request)
+        var responses = behaviour.responses(to: request, at: seconds, account: account)
+        if responses.showsLife { outbox.add(TestAccount.signOfLife(for: request), lane: lane + 1) }
         var approved = request.accepting
         if request.kind == .sign {
             approved = try sign(line, responses)

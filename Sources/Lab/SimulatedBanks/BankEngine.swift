@@ -37,7 +37,9 @@ final class BankEngine: ClientDriverOwner {
         self.configuration = configuration
         self.finished = finished
         let agreements = try AgreementBook(path: configuration.agreementFile)
-        desk = BankDesk(configuration.behaviour, identities: configuration.identities.count, agreements: agreements)
+        desk = BankDesk(
+            configuration.behaviour, identities: configuration.identities.count, agreements: agreements,
+            testAccounts: configuration.testAccounts)
         signings = try OpenSignings(in: agreements, of: configuration.identities)
         pending = Set(0..<configuration.identities.count * configuration.topology.shardCount)
         var client = ClientConfiguration()

@@ -4,7 +4,7 @@ import SuanpanText
 /// The requests and responses of simulated banks, and what became of the payments.
 package struct BankResult: Hashable, Sendable {
     package var requests: UInt64 = 0
-    /// Requests that got no response, because the banks had an outage.
+    /// Requests that got no response, because of an outage or the silent test account.
     package var ignored: UInt64 = 0
     package var approved: UInt64 = 0
     package var declined: UInt64 = 0

@@ -3,6 +3,7 @@ import NIOPosix
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
+import SuanpanTestAccounts
 import SuanpanWorkload
 
 package struct BankConfiguration: Sendable {
@@ -12,6 +13,8 @@ package struct BankConfiguration: Sendable {
     /// Where the banks keep the agreements that payers sign.
     package var agreementFile: String
     package var behaviour = BankBehaviour()
+    /// `nil` = test accounts are accounts like all others.
+    package var testAccounts: TestAccountTokens?
     /// Whether the banks also are notified of every payment that they pay or receive, as real banks do to book it.
     package var subscribesToBookings = false
     /// Whether the banks also respond to the requests that were pending before they started. For that, the nodes scan

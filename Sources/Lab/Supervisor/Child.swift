@@ -140,7 +140,7 @@ package struct Supervision: Codable, Sendable {
     /// The node that a rolling restart stops and starts now.
     var restarting: NodeID?
     /// The CPU limit of each node in cores; `nil` = none.
-    var cpus: Double?
+    package internal(set) var cpus: Double?
     /// Whether the nodes run on other machines. Then none of them is a child.
     var isElsewhere = false
     var phase = Phase.new
@@ -161,6 +161,8 @@ package struct Supervision: Codable, Sendable {
             && faults.allSatisfy { $0.nodes.isEmpty || $0.until == nil && $0.keeper == nil }
     }
     package var isStopping: Bool { phase == .stopping || phase == .stopped }
+    /// The address of the console's page; `nil` = no console runs.
+    package var consoleAddress: String? { self[Child.consoleName].flatMap { $0.isRunning ? $0.report?.address : nil } }
     /// The banks that must not respond now.
     package var stoppedBanks: Set<ParticipantID> { Set(faults.flatMap(\.banks)) }
 

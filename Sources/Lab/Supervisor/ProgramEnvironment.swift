@@ -16,13 +16,13 @@ package struct ProgramEnvironment: Sendable {
     ) async throws {
         let client = try workspace.admin.asAnybody()
         defer { client.close() }
-        let topology = try await querying { try await client.cluster().topology }
+        let day = try await querying { try await client.payableDay(of: ShardID(1)) }
         let certificates = workspace.certificates
         variables = [
             "SUANPAN_DIR": workspace.root,
-            "SUANPAN_NODES": topology.nodes.map { "\($0.address):\($0.port)" }.joined(separator: ","),
+            "SUANPAN_NODES": client.topology.nodes.map { "\($0.address):\($0.port)" }.joined(separator: ","),
             "SUANPAN_CA": certificates.authority,
-            "SUANPAN_DAY": topology.calendar.day(at: Clocks.wall()).compactText,
+            "SUANPAN_DAY": day.compactText,
         ]
         variables["SUANPAN_GATEWAY"] =
             workspace.runningGateways().compactMapValues { $0 }.min { $0.key < $1.key }?.value.address

@@ -167,7 +167,7 @@ package actor Supervisor {
         now.phase = .running
         var children = state.hasBanks ? [Child.banks()] : []
         children += try workspace.supervisedGateways().map(Child.gateway)
-        if try workspace.cards() != nil { children += [.issuer, .cardLink] }
+        if try workspace.supervisedCards() != nil { children += [.issuer, .cardLink] }
         for node in stopped {
             if workspace.isGivenUp(node), let error = workspace.refusal(of: node) {
                 progress(error.description)

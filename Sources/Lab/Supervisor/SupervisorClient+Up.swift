@@ -1,5 +1,6 @@
 import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanWire
 import SuanpanWorkspace
@@ -12,12 +13,14 @@ extension SupervisorClient {
     package func up(caps: Population.Caps = .realistic, timeout: Duration = .seconds(30)) async throws -> Duration {
         let began = ContinuousClock.now
         try await startAll()
-        _ = try await workspace.admin.found(timeout: timeout) {
+        let isNew = try await workspace.admin.found(timeout: timeout) {
             let failed = try failedNodes().map { $0.failure("while starting", in: workspace) }
             if !failed.isEmpty { throw Failure.several(failed) }
         }
         try await awaitLeaders(timeout: timeout)
         let led = ContinuousClock.now
+        // The cluster may have been stopped for days. Its nodes have the clock of this machine, which the user trusts.
+        if !isNew { try await workspace.admin.confirm(date: workspace.topology().calendar.day(at: Clocks.wall())) }
         try await importParticipants(caps: caps, timeout: timeout)
         try await awaitBanks()
         try await awaitGateways()
@@ -26,7 +29,7 @@ extension SupervisorClient {
 
     /// Waits until the gateways and the card link are ready. If one is not, only says so: nodes work without it.
     private func awaitGateways() async throws {
-        let link = try workspace.cards() == nil ? [] : [Child.cardLink]
+        let link = try workspace.supervisedCards() == nil ? [] : [Child.cardLink]
         for child in try workspace.supervisedGateways().map(Child.gateway) + link {
             let status = try await poll(every: .milliseconds(10), for: .startTimeout) {
                 try workspace.supervision()?[child.name].flatMap { $0.isRunning && $0.report == nil ? nil : $0 }

@@ -32,7 +32,19 @@ enum Accounts {
     /// - Parameter rank: below 2⁴⁰.
     @inline(__always)
     static func token(_ holder: Holder, at participant: ParticipantID, rank: UInt64) -> UInt64 {
-        (UInt64(participant.rawValue) << 44 | holder.rawValue << 40 | rank) &* 0x9E37_79B9_7F4A_7C15
+        (UInt64(participant.rawValue) << 44 | holder.rawValue << 40 | rank) &* multiplier
+    }
+
+    private static let multiplier: UInt64 = 0x9E37_79B9_7F4A_7C15
+    /// Undoes the multiplication: the product of the two is 1, modulo 2⁶⁴.
+    private static let inverse: UInt64 = 0xF1DE_83E1_9937_733D
+
+    /// Whether this is the token of a customer, merchant, trader or employer. Their ranks are below 2²⁵. So of the
+    /// tokens of real account numbers, one in 2³⁷ is mistaken for one.
+    static func has(_ token: UInt64, at participant: ParticipantID) -> Bool {
+        let fields = (token &* inverse) ^ UInt64(participant.rawValue) << 44
+        let holders = Holder.customer.rawValue...Holder.employer.rawValue
+        return holders.contains(fields >> 40) && fields % (1 << 40) < 1 << 25
     }
 
     /// Draws one of a bank's customers. The busiest hundredth of them makes a tenth of the payments.
@@ -51,6 +63,11 @@ enum Accounts {
 }
 
 extension Instruction {
+    /// Whether the payer or the payee is one of the invented account holders of a load.
+    package var isOfLoad: Bool {
+        Accounts.has(debtorAccount, at: id.debtor) || Accounts.has(creditorAccount, at: creditor)
+    }
+
     /// Sets the accounts of a payment between a customer of a bank and an institution.
     ///
     /// - Parameters:

@@ -28,6 +28,7 @@ extension Workspace {
         }
         let map = try await source.map(of: cluster, from: seeds)
         let topology = map.topology.withUsedDistances
+        try ignoreInGit()
         unlink(certificates.directory)
         guard symlink(source.directory, certificates.directory) == 0 else {
             throw Failure.file(path: certificates.directory, action: "make the link", code: errno)

@@ -82,6 +82,12 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var newAuthority: AuthorityStep?
     /// Set if `cluster connect` has made the workspace. Then no node runs in it.
     package var seeds: [Seed]?
+    /// Whether the supervisor runs a card link and a simulated issuer; `nil` = no.
+    package var hasCardLink: Bool?
+    /// Whether the workspace is removed when its supervisor ends; `nil` = no.
+    package var isTemporary: Bool?
+    /// The flags that described the cluster when it was created, with their values. `cluster up` takes them again.
+    package var flags: [String: String]?
     /// An older file lacks this key.
     private var gatewayPorts: [Gateway]?
 

@@ -18,7 +18,9 @@ package enum KnownClusters {
         return state.map { "\($0)/suanpan/clusters" }
     }
 
+    /// Leaves a temporary cluster out, because its entry would outlive it.
     package static func add(_ workspace: Workspace, _ cluster: ClusterID) {
+        guard (try? workspace.state())?.isTemporary != true else { return }
         guard let folder, FileStore.read("\(folder)/\(cluster)") != workspace.root else { return }
         try? FileStore.makeDirectory(folder, mode: 0o700)
         try? FileStore.replace("\(folder)/\(cluster)", with: workspace.root)

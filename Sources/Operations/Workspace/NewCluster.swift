@@ -19,6 +19,12 @@ package struct NewCluster: Sendable {
     let gateways: Int
     /// The value of `--ports`, for the gateways; `nil` = a free block.
     package var base: UInt16?
+    /// See `NodeFile.smallDisk`.
+    package var hasSmallDisks = false
+    /// These three become a part of the `ClusterState`, which explains them.
+    package var hasCardLink = false
+    package var isTemporary = false
+    package var flags: [String: String] = [:]
 
     package init(
         plan: TopologyPlan, allowFaults: Bool = false, logLevel: String = "info", logFormat: LogFormat = .text,

@@ -75,8 +75,10 @@ extension Workspace {
             if stat(dataDirectory(node), &status) == 0 { disks[status.st_dev, default: []].append(node) }
         }
         for nodes in disks.values {
+            let isSmall = (try? NodeFile(path: nodeFile(nodes[0])))?.hasSmallDisk == true
+            let (segment, reserve) = isSmall ? NodeFile.smallDisk : (Limits.segmentBytes, Limits.diskReserveBytes)
             // Each log begins with one segment, and one in reserve.
-            let needed = UInt64(Limits.diskReserveBytes + 2 * Limits.segmentBytes * nodes.count)
+            let needed = UInt64(reserve + 2 * segment * nodes.count)
             guard let free = FileStore.freeBytes(dataDirectory(nodes[0])), free < needed else { continue }
             throw .configuration(
                 "the disk of \(nodes.named) is too small: \(free >> 20) MiB are free, \(needed >> 20) MiB are needed\n"

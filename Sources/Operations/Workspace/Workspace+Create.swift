@@ -49,6 +49,7 @@ extension Workspace {
             try FileStore.removeAll("\(root)/\(name)")
         }
         try FileStore.removeAll(centralBankRevisionFile)
+        try removeIgnoreFile()
         // Remove this file last, so that an interrupted removal can be repeated.
         try FileStore.removeAll(unfinishedFile)
         return true
@@ -72,9 +73,14 @@ extension Workspace {
             participants: new.population?.participants.count ?? 0)
         state.founding = .pending
         state.hasBanks = new.banksAuthorise
+        state.hasCardLink = new.hasCardLink
+        state.isTemporary = new.isTemporary
+        state.flags = new.flags
         state.gateways = PortBlock(base: new.base ?? base, nodes: nodes.count).gateways(new.gateways)
         let gatewayBanks = new.gateways > 0 ? new.gatewayBanks(in: topology) : []
         state.foreign = gatewayBanks.last.map(ForeignParticipants.init)
+        if new.hasCardLink, state.foreign == nil { throw .noCardNetwork }
+        try ignoreInGit()
         try FileStore.replace(unfinishedFile, with: JSON.text(state), mode: 0o600)
         let participants = new.population?.certified ?? []
         progress("issuing certificates for every node and \(participants.count) participants")
@@ -106,7 +112,7 @@ extension Workspace {
                 nodeFile(node.id),
                 with: NodeFile.text(
                     node, allowFaults: new.allowFaults, logLevel: new.logLevel, logFormat: new.logFormat,
-                    metrics: isForHere ? nil : topology.metricsAddress(of: node)))
+                    metrics: isForHere ? nil : topology.metricsAddress(of: node), hasSmallDisk: new.hasSmallDisks))
             try FileStore.makeDirectory(dataDirectory(node.id), mode: 0o700)
         }
         try FileStore.replace(centralBankRevisionFile, with: "0\n", mode: 0o600)
@@ -143,6 +149,7 @@ extension Workspace {
             try FileStore.removeAll("\(root)/\(name)")
         }
         try FileStore.removeAll(lockFile)
+        try removeIgnoreFile()
         // Remove this file last. If the command is interrupted before this point, the user can repeat it.
         try FileStore.removeAll(stateFile)
     }

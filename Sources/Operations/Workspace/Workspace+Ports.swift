@@ -104,7 +104,7 @@ extension Workspace {
 
     private func gatewayTargets(of topology: ClusterTopology) throws(Failure) -> [MetricTarget] {
         var targets = try zip(supervisedGateways(), state().gateways).map { ("\($0)", "127.0.0.1:\($1.admin)") }
-        if let cards = try cards() { targets.append(("card-link", "\(Self.cardHost):\(cards.admin)")) }
+        if let cards = try supervisedCards() { targets.append(("card-link", "\(Self.cardHost):\(cards.admin)")) }
         return targets.map { name, address in
             MetricTarget(targets: [address], labels: ["cluster": topology.cluster.description, "gateway": name])
         }

@@ -2,6 +2,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanGatewayModel
 import SuanpanGatewayStore
+import SuanpanTestAccounts
 
 extension Gateway {
     /// Fills the inbox, responds to authorisation requests, runs the FX provider and deletes what is old, until the
@@ -50,11 +51,11 @@ extension Gateway {
         throw Problem(.unavailable, "the gateway still lacks some of your events: send the same request again")
     }
 
-    /// What the gateway itself responds to these requests to its members. The members respond to the others.
-    func responses(to requests: [PaymentNotification]) async -> [Instruction] {
+    /// Sends the gateway's own responses to these requests to its members. The members respond to the others.
+    func respond(to requests: [PaymentNotification], with client: SuanpanClient) async {
         let members = members
         let views = try? await views(of: requests)
-        return requests.indices.compactMap { at in
+        let responses = requests.indices.compactMap { at -> Instruction? in
             let request = requests[at].payment
             // The FX provider responds for its participants. It needs no message.
             if exchange?.participants.contains(request.authoriser ?? .none) == true { return nil }
@@ -63,7 +64,24 @@ extension Gateway {
             if standsIn, !isCreditWithMessage { return request.rejecting(.debitDeclined) }
             // While the store is down, a request times out. Unlike a decline, that lets the sender try again.
             guard let view = views?[at] else { return nil }
-            return view.isMessageMissing ? request.rejecting(.debitDeclined) : standsIn ? request.accepting : nil
+            if view.isMessageMissing { return request.rejecting(.debitDeclined) }
+            return standsIn ? standIn(for: request, with: client) : nil
+        }
+        _ = try? await client.submit(responses)
+    }
+
+    /// What the stand-in sends at once for a credit: its approval, unless a test account asks for something else.
+    private func standIn(for request: Instruction, with client: SuanpanClient) -> Instruction {
+        switch testAccounts?.account(in: request) {
+        case nil: return request.accepting
+        case .declining(let reason): return request.rejecting(reason)
+        case .silent: return TestAccount.signOfLife(for: request)
+        case .slow:
+            Task {
+                try? await Task.sleep(for: .milliseconds(TestAccount.slowMilliseconds(for: request)))
+                _ = try? await client.submit([request.accepting])
+            }
+            return TestAccount.signOfLife(for: request)
         }
     }
 

@@ -8,6 +8,7 @@ import SuanpanGatewayStore
 import SuanpanHTTP
 import SuanpanISO20022
 import SuanpanSQL
+import SuanpanTestAccounts
 import Synchronization
 
 /// A participant for which the gateway acts.
@@ -51,6 +52,8 @@ package final class Gateway: Sendable {
     /// The client for queries that every certificate may make.
     let reader: SuanpanClient
     let key: AccountKey
+    /// `nil` = the stand-in takes test accounts for real ones, as it must in a deployed cluster.
+    let testAccounts: TestAccountTokens?
     let messages: MessageStore
     let inbox: Inbox
     let log: Logger
@@ -73,11 +76,13 @@ package final class Gateway: Sendable {
 
     package init(
         members: [ParticipantID: Member], reader: SuanpanClient, key: AccountKey, messages: MessageStore, inbox: Inbox,
-        schemas: Schemas? = nil, exchange: ExchangeSettings? = nil, cardNetworks: [ParticipantID] = [], log: Logger
+        schemas: Schemas? = nil, exchange: ExchangeSettings? = nil, cardNetworks: [ParticipantID] = [],
+        hasTestAccounts: Bool = false, log: Logger
     ) {
         roster = Mutex(members)
         self.reader = reader
         self.key = key
+        testAccounts = hasTestAccounts ? TestAccountTokens(key: key) : nil
         self.messages = messages
         self.inbox = inbox
         self.schemas = schemas

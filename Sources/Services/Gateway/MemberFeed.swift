@@ -105,7 +105,7 @@ final class MemberFeed: Sendable {
             Tenant.$current.withValue(UInt64(sender.rawValue)) {
                 for part in own.parts(of: 100) {
                     // The timeouts of store and client end this task.
-                    Task { _ = try? await client.submit(gateway.responses(to: Array(part))) }
+                    Task { await gateway.respond(to: Array(part), with: client) }
                 }
             }
         }

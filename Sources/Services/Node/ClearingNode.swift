@@ -89,6 +89,8 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         var settings = EngineConfiguration(
             replica: replica, map: map, seed: generator.next(),
             secret: ClusterSecret(using: &generator))
+        settings.logOptions.segmentBytes = configuration.disk.segmentBytes
+        settings.logOptions.diskReserveBytes = configuration.disk.reserveBytes
         settings.checkpointLagSegments = UInt64((1 << 30) / Limits.segmentBytes)
         settings.discardsLog = faults?.discardsLog ?? false
         engine = Engine(configuration: settings, now: clock.monotonic, wall: clock.wall)

@@ -32,6 +32,8 @@ package struct NodeConfiguration: Sendable {
     package var metrics: (address: String, port: UInt16)?
     /// The version of the program, for `/metrics`.
     package var version: String
+    /// The size of a segment of the log, and the free space below which the node takes no new work.
+    package var disk = (segmentBytes: Limits.segmentBytes, reserveBytes: Limits.diskReserveBytes)
 
     package init(
         node: NodeID, listen: (address: String, port: UInt16), adminPort: UInt16, dataDirectory: String,

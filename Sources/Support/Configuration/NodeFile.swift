@@ -5,6 +5,8 @@ import SuanpanText
 /// The content of `node.yaml`, which has the settings of one node. Relative paths start at the directory of this file.
 package struct NodeFile: Hashable, Sendable {
     package static let logLevels = ["trace", "debug", "info", "notice", "warning", "error", "critical"]
+    /// With `smallDisk`, in bytes: the size of a segment of the log, and the space that must stay free.
+    package static let smallDisk = (segmentBytes: 16 << 20, reserveBytes: 32 << 20)
 
     package var node: NodeID
     /// The node also connects to other nodes from this address. 0.0.0.0 = all addresses of the machine.
@@ -19,6 +21,7 @@ package struct NodeFile: Hashable, Sendable {
     /// The revocation lists; `nil` = nothing is revoked.
     package var revoked: String?
     package var allowFaults: Bool
+    package var hasSmallDisk: Bool
     package var logLevel: String
     package var logFormat = LogFormat.text
     /// The address that serves the node's metrics without authentication; `nil` = none.
@@ -30,7 +33,8 @@ package struct NodeFile: Hashable, Sendable {
         let block = try YAMLValue.top(
             text, file: path, "the node file",
             required: ["node", "listen", "adminPort", "data", "certificate", "key", "authority"],
-            optional: ["revoked", "allowFaults", "logLevel", "logFormat", "metrics"], example: Self.example)
+            optional: ["revoked", "allowFaults", "smallDisk", "logLevel", "logFormat", "metrics"], example: Self.example
+        )
         let directory = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
         func resolved(_ key: String) throws(ConfigurationError) -> String {
             let text = try block.required(key).text(key)
@@ -45,6 +49,7 @@ package struct NodeFile: Hashable, Sendable {
         authority = try resolved("authority")
         if block["revoked"] != nil { revoked = try resolved("revoked") }
         allowFaults = try block["allowFaults"]?.flag("allowFaults") ?? false
+        hasSmallDisk = try block["smallDisk"]?.flag("smallDisk") ?? false
         logLevel = try block["logLevel"]?.text("logLevel") ?? "info"
         guard Self.logLevels.contains(logLevel) else {
             throw block["logLevel"]!.error(
@@ -76,7 +81,7 @@ package struct NodeFile: Hashable, Sendable {
     /// - Parameter metrics: see `ClusterTopology.metricsAddress`.
     package static func text(
         _ node: TopologyNode, data: String = "data", allowFaults: Bool = false, logLevel: String = "info",
-        logFormat: LogFormat = .text, metrics: String? = nil
+        logFormat: LogFormat = .text, metrics: String? = nil, hasSmallDisk: Bool = false
     ) -> String {
         let line = metrics.map { "metrics: \(JSON.text($0))\n" } ?? ""
         return """
@@ -92,7 +97,7 @@ package struct NodeFile: Hashable, Sendable {
             allowFaults: \(allowFaults)
             logLevel: \(logLevel)
             logFormat: \(logFormat.rawValue)
-            \(line)
+            \(line)\(hasSmallDisk ? "smallDisk: true\n" : "")
             """
     }
 

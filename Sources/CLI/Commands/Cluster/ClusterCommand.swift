@@ -16,8 +16,8 @@ struct ClusterCommand: ParsableCommand {
               suanpan cluster status
             """,
         subcommands: [
-            ClusterUp.self, ClusterCreate.self, ClusterValidate.self, ClusterInit.self, ClusterConnect.self,
-            ClusterList.self,
+            ClusterUp.self, ClusterRun.self, ClusterEnv.self, ClusterCreate.self, ClusterValidate.self,
+            ClusterInit.self, ClusterConnect.self, ClusterList.self,
             ClusterStatusCommand.self, ClusterLogs.self, ClusterRestart.self,
             ClusterScrub.self, ClusterCertificates.self,
             GenerateCommand.self, ClusterDown.self, ClusterPurge.self,
@@ -180,8 +180,9 @@ struct ClusterRestart: AsyncParsableCommand {
             return Terminal.say("restarted: the simulated banks")
         }
         guard options.target != "cards" else {
-            guard try workspace.cards() != nil, workspace.admin.processes != nil else {
-                throw Failure.usage("this cluster has no card link of its own: 'suanpan gateway card-link' runs one")
+            guard try workspace.supervisedCards() != nil, workspace.admin.processes != nil else {
+                throw Failure.usage(
+                    "this cluster has no card link of its own: 'suanpan cluster up --card-link' adds it")
             }
             for child in [Child.issuer, .cardLink] { try await supervisor.start(child) }
             return Terminal.say("restarted: the card link and the simulated issuer")

@@ -4,6 +4,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanFiles
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkspace
@@ -53,11 +54,11 @@ struct ClusterValidate: ParsableCommand {
 
 extension Logger.Level: @retroactive ExpressibleByArgument {}
 
-/// The flags that describe a new cluster. `cluster up` and `cluster create` share them.
+/// The flags that describe a new cluster. `cluster up`, `run` and `create` share them.
 struct NewClusterOptions: ParsableArguments {
-    @Option(help: "Node processes (default 6).") var nodes: Int?
+    @Option(help: "Node processes (default 3).") var nodes: Int?
     @Option(help: "Clearing shards (default 12).") var shards: Int?
-    @Option(help: "Replicas of each shard, an odd number (default 3).") var replicas: Int?
+    @Option(help: "Replicas of each shard, an odd number (default 3; 1 on fewer nodes).") var replicas: Int?
     @Option(help: "Cities x data centres in each, as in 3x2 (default: by the number of nodes).") var sites: String?
     @Option(help: "Generated participants (default 3000; 0 for an empty directory).") var participants: Int?
     @Option(in: 0...8, help: "HTTPS gateways (default 1). They bring six more participants, usually 3001 to 3006.")
@@ -68,17 +69,47 @@ struct NewClusterOptions: ParsableArguments {
     @Option(help: "The base port: with 7400, node 3 has 7403 and 7413 (default: a free block).")
     var ports: UInt16?
     @Flag(help: "No simulated banks, and no payment needs authorisation.") var noAuthorisation = false
-    @Flag(help: "Enable the injection of network, disk and clock faults.") var allowFaults = false
+    @Flag(
+        inversion: .prefixedNo,
+        help: "Whether network, disk and clock faults can be injected (default: yes, but not after 'create').")
+    var allowFaults: Bool?
+    @Flag(help: "Also run a card link and a simulated issuer, for 'pay --card'.") var cardLink = false
     @Option(help: "The level of the nodes' logs (default info).") var logLevel: Logger.Level?
     @Option(help: "The format of the nodes' logs (default text).") var logFormat: LogFormat?
 
-    /// Whether there is a flag that an existing cluster cannot take. It can take new ports, and enable fault injection.
-    var isForNewOnly: Bool {
-        nodes != nil || shards != nil || replicas != nil || sites != nil || participants != nil || topology != nil
-            || retainedDays != nil || gateways != nil || noAuthorisation || logLevel != nil || logFormat != nil
+    /// The given flags that an existing cluster cannot change, with their values. That of a file is its text.
+    private var fixedFlags: [String: String] {
+        let values: [String: (any CustomStringConvertible)?] = [
+            "--nodes": nodes, "--shards": shards, "--replicas": replicas, "--sites": sites,
+            "--participants": participants, "--gateways": gateways, "--retained-days": retainedDays,
+            "--topology": topology.map { FileStore.read($0) ?? "" }, "--log-level": logLevel?.rawValue,
+            "--log-format": logFormat?.rawValue, "--no-authorisation": noAuthorisation ? true : nil,
+        ]
+        return values.compactMapValues { $0?.description }
     }
 
-    func request() throws -> NewCluster {
+    /// Throws an error if a flag describes the existing cluster neither as it was created nor as it is now.
+    func requireMatch(with workspace: Workspace) throws(Failure) {
+        let state = try workspace.state()
+        let topology = try? workspace.topology()
+        let numbers = [
+            "--nodes": state.nodes.count, "--shards": topology?.shardCount,
+            "--replicas": topology?.placements.last?.nodes.count, "--participants": state.participants,
+            "--gateways": state.gateways.count, "--retained-days": topology?.retainedDays,
+        ].compactMapValues { $0?.description }
+        var others = fixedFlags.filter { ![state.flags?[$0.key], numbers[$0.key]].contains($0.value) }.keys.sorted()
+        if allowFaults == false, state.allowFaults { others.append("--no-allow-faults") }
+        guard !others.isEmpty else { return }
+        let differences = others.map { flag in numbers[flag].map { "\(flag) (it has \($0))" } ?? flag }
+        throw .configuration(
+            "the cluster in \(workspace.root) does not fit \(differences.joined(separator: ", ")): leave that out, "
+                + "name another --dir, or remove the cluster with 'suanpan cluster down' and 'suanpan cluster purge'")
+    }
+
+    /// The new cluster. The arguments apply where the user has given no flag.
+    func request(
+        allowingFaults: Bool = false, shards usualShards: Int = 12, participants usualParticipants: Int = 3_000
+    ) throws -> NewCluster {
         var plan: TopologyPlan
         if let topology {
             guard nodes == nil, shards == nil, replicas == nil, sites == nil, retainedDays == nil else {
@@ -87,16 +118,20 @@ struct NewClusterOptions: ParsableArguments {
             }
             plan = try TopologyFile.plan(path: topology)
         } else {
+            let nodes = nodes ?? 3
             plan = try TopologyPlan(
-                nodes: nodes ?? 6, shards: shards ?? 12, replicas: replicas ?? 3, sites: sites,
+                nodes: nodes, shards: shards ?? usualShards, replicas: replicas ?? (nodes < 3 ? 1 : 3), sites: sites,
                 retainedDays: retainedDays ?? Limits.usualRetainedDays)
         }
         if let ports { try plan.setPorts(base: ports) }
         var new = try NewCluster(
-            plan: plan, allowFaults: allowFaults, logLevel: (logLevel ?? .info).rawValue,
-            logFormat: logFormat ?? .text, participants: participants ?? 3_000, banksAuthorise: !noAuthorisation,
+            plan: plan, allowFaults: allowFaults ?? allowingFaults, logLevel: (logLevel ?? .info).rawValue,
+            logFormat: logFormat ?? .text, participants: participants ?? usualParticipants,
+            banksAuthorise: !noAuthorisation,
             gateways: gateways ?? 1)
         new.base = ports
+        new.hasCardLink = cardLink
+        new.flags = fixedFlags
         return new
     }
 }

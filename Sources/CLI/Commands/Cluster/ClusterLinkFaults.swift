@@ -28,8 +28,7 @@ struct ClusterPartition: AsyncParsableCommand {
             With the target 'ring', each node reaches only its two neighbours by id. Traffic is held back until the \
             partition ends, but nodes close a connection that is silent for a second.
 
-            Examples:
-              suanpan cluster restart 1,2 --allow-faults
+            Example:
               suanpan cluster partition 1 --to 2 --for 2s
             """)
     @OptionGroup var links: LinkOptions
@@ -57,8 +56,7 @@ struct ClusterSlow: AsyncParsableCommand {
         discussion: """
             A connection closes if more than 64 MiB are queued on it, or if it is silent for a second.
 
-            Examples:
-              suanpan cluster restart 1,2 --allow-faults
+            Example:
               suanpan cluster slow 1 --to 2 --delay 30ms --for 2s
             """)
     @OptionGroup var links: LinkOptions

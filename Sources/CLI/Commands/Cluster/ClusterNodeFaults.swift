@@ -23,8 +23,7 @@ struct ClusterDisk: AsyncParsableCommand {
         discussion: """
             A node exits when a write or a sync fails. It restarts when the fault ends, or with 'cluster restart'.
 
-            Examples:
-              suanpan cluster restart 3 --allow-faults
+            Example:
               suanpan cluster disk 3 --slow 20ms --for 2s
             """)
     @OptionGroup var options: TargetOptions
@@ -55,8 +54,7 @@ struct ClusterClock: AsyncParsableCommand {
         discussion: """
             The clock of this machine stays as it is.
 
-            Examples:
-              suanpan cluster restart 3 --allow-faults
+            Example:
               suanpan cluster clock 3 --ahead 3s --for 2s
             """)
     @OptionGroup var options: TargetOptions

@@ -48,7 +48,7 @@ struct ClusterStatusCommand: AsyncParsableCommand {
                 return false
             }
         }
-        output.render(status.withHealth, text: table(status))
+        output.render(StatusDocument(status: status, workspace: workspace), text: table(status))
         switch status.health.level {
         case .healthy: break
         case .degraded: throw ExitCode(ExitStatus.degraded)
@@ -60,7 +60,8 @@ struct ClusterStatusCommand: AsyncParsableCommand {
         do {
             while !Terminal.isReaderGone {
                 let status = try await location.workspace.status(topology)
-                if output.json { Terminal.out(JSON.text(status.withHealth)) } else { Terminal.redraw(table(status)) }
+                let document = StatusDocument(status: status, workspace: location.workspace)
+                if output.json { Terminal.out(JSON.text(document)) } else { Terminal.redraw(table(status)) }
                 try await Task.sleep(for: .seconds(1))
             }
         } catch is CancellationError {

@@ -13,16 +13,19 @@ struct ClusterUp: AsyncParsableCommand {
         abstract: "Start the cluster, and create and found it first if there is none.",
         discussion: """
             The command waits until the cluster can clear payments. If it cannot, --detach ends with an error, and \
-            leaves the nodes running. An existing cluster starts as it is: of the flags \
-            for a new cluster, it takes only --allow-faults and --ports.
+            leaves the nodes running.
 
-            It then supervises the nodes, the gateway, and a process that simulates the banks. They all end together with it.
+            The same command again is harmless. It starts a stopped cluster with its data. If the cluster runs, it \
+            starts what has crashed, prints the status, and returns. Only --allow-faults, --card-link and --ports \
+            change an existing cluster: the other flags must fit it.
+
+            The command that starts the cluster supervises its nodes, gateway and simulated banks. They end with it.
 
             With --cpus, each node has a fixed CPU limit, so the others gain no CPU when a node dies. This needs root.
 
             Examples:
               suanpan cluster up --detach --console
-              suanpan cluster up --nodes 3 --shards 4 --dir small
+              suanpan cluster up --nodes 1 --dir small
             """)
 
     @OptionGroup var location: WorkspaceOptions
@@ -49,18 +52,13 @@ struct ClusterUp: AsyncParsableCommand {
 
     private func supervise() async throws {
         let hadWorkspace = FileStore.names(workspace.root) != nil
-        let new = workspace.hasCluster ? nil : try cluster.request()
-        guard new != nil || !cluster.isForNewOnly || workspace.isRunning else {
-            throw Failure.configuration(
-                "there is a cluster in \(workspace.root) already: start it without these flags, or remove it with "
-                    + "'suanpan cluster purge' first")
-        }
+        let new = workspace.hasCluster ? nil : try cluster.request(allowingFaults: true)
+        if new == nil { try cluster.requireMatch(with: workspace) }
         let isStarted = Atomic(false)
         do {
             try await Supervisor.run(workspace, creating: new, cpus: cpus, progress: { Terminal.note($0) }) {
                 supervisor in
                 let exitCode = try await start(supervisor, isNew: new != nil)
-                await page.start(supervisor, report: json ? Terminal.note : Terminal.out)
                 guard !Task.isCancelled else { throw Abandoned() }
                 isStarted.store(true, ordering: .relaxed)
                 if !detach { Terminal.note("running in the foreground; Ctrl-C stops the cluster") }
@@ -77,27 +75,68 @@ struct ClusterUp: AsyncParsableCommand {
             throw CancellationError()
         } catch let failure as Failure where failure.code == .takenOver && isStarted.load(ordering: .relaxed) {
             Terminal.note("another command has stopped the cluster")
+        } catch let failure as Failure where failure.code == .alreadyRunning {
+            guard let running = try workspace.supervision() else { throw failure }
+            try await join(running)
         }
+    }
+
+    /// Waits until the cluster of another supervisor is ready, and prints its status.
+    private func join(_ running: Supervision) async throws {
+        try workspace.requireNodesHere()
+        try cluster.requireMatch(with: workspace)
+        let state = try workspace.state()
+        let changes = [
+            ("--ports", cluster.ports.map { base in !state.nodes.contains { Int($0.port) == Int(base) + 1 } }),
+            ("--allow-faults", cluster.allowFaults.map { $0 != state.allowFaults }),
+            ("--cpus", cpus.map { $0 != running.cpus }),
+        ]
+        if let (flag, _) = changes.first(where: { $0.1 == true }) {
+            throw Failure(.alreadyRunning, "\(flag) cannot change a running cluster: 'suanpan cluster down' stops it")
+        }
+        Terminal.note("the cluster runs already (process \(running.pid))")
+        // The other command may still be founding the cluster, and only one may do that.
+        let isFounded = try await waitUntil(for: .startTimeout) {
+            let state = try workspace.state()
+            return state.founding == .done && (state.isImported || state.participants == 0)
+        }
+        guard isFounded else {
+            throw Failure.timeout(waitingFor: "the first start", .startTimeout, state: "see 'suanpan cluster status'")
+        }
+        let exitCode = try await bringUp(.noting(workspace))
+        throw ExitCode(exitCode)
+    }
+
+    /// Starts what does not run, prints the status, and returns the exit code.
+    private func bringUp(_ supervisor: SupervisorClient) async throws -> Int32 {
+        if cluster.cardLink { try workspace.addCardLink() }
+        // An older workspace lacks the file. A full disk must not keep the cluster from starting.
+        try? workspace.ignoreInGit()
+        try await supervisor.up()
+        // The last node may need a moment longer than the leaders.
+        try? await supervisor.awaitHealth(timeout: .seconds(3))
+        let status = try await supervisor.status()
+        if json { await page.start(supervisor, report: Terminal.note) }
+        let document = StatusDocument(status: status, workspace: workspace)
+        Terminal.out(json ? JSON.text(document) : status.table(in: workspace))
+        if !json { await page.start(supervisor, report: Terminal.out) }
+        if status.health.level == .down { return ExitStatus.down }
+        // Without the banks, most payments would time out.
+        return status.banks?.isReady == false ? ExitStatus.degraded : ExitStatus.ok
     }
 
     /// Starts the cluster, and prints its status. Returns an exit code if the cluster is to keep running.
     private func start(_ supervisor: SupervisorClient, isNew: Bool) async throws -> Int32 {
         do {
             if !isNew, let base = cluster.ports { try workspace.changePorts(base: base) }
-            if !isNew, cluster.allowFaults { try workspace.allowFaults() }
-            try await supervisor.up()
-            // The last node may need a moment longer than the leaders.
-            try? await supervisor.awaitHealth(timeout: .seconds(3))
-            let status = try await supervisor.status()
-            Terminal.out(json ? JSON.text(status.withHealth) : status.table(in: workspace))
-            if status.health.level == .down { return ExitStatus.down }
-            // Without the banks, most payments would time out.
-            return status.banks?.isReady == false ? ExitStatus.degraded : ExitStatus.ok
+            if !isNew, cluster.allowFaults == true { try workspace.allowFaults() }
+            return try await bringUp(supervisor)
         } catch {
             if Task.isCancelled { throw Abandoned() }
             guard !isNew, let running = try workspace.supervision()?.runningNodes, !running.isEmpty else { throw error }
             // An existing cluster may only need more time, or `cluster recover` after it has lost disks.
             Terminal.note("running: \(running.named). 'suanpan cluster status' shows the cluster")
+            await page.start(supervisor, report: json ? Terminal.note : Terminal.out)
             return Program.report(error)
         }
     }

@@ -16,6 +16,9 @@ struct ConsoleOptions: ParsableArguments {
     /// only reported.
     func start(_ supervisor: SupervisorClient, report: (String) -> Void, warn: (String) -> Void = Terminal.note) async {
         guard console else { return }
+        if let address = (try? supervisor.workspace.supervision())?.consoleAddress {
+            return report("console: \(address)")
+        }
         do {
             let page = try await supervisor.start(.console(port: consolePort ?? ConsoleCommand.usualPort))
             if let address = page.report?.address { report("console: \(address)") }

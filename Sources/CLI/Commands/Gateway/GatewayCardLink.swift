@@ -60,8 +60,8 @@ struct CardLinkRun: AsyncParsableCommand {
         commandName: "run", abstract: "Link a card network's issuer over ISO 8583, until Ctrl-C.",
         discussion: """
             The link authorises each debit of the network at its issuer, reverses what the ledger has not accepted, and \
-            passes refunds on. 'suanpan cluster up' runs one by itself. Its file in the folder 'gateway' is no cache: \
-            never delete it. See docs/reference/iso8583.md.
+            passes refunds on. 'suanpan cluster up --card-link' runs one. Its file in the folder 'gateway' is no \
+            cache: never delete it. See docs/reference/iso8583.md.
 
             Example:
               suanpan gateway card-link || echo "the cluster's own link runs already"

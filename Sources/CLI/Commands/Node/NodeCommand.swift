@@ -26,7 +26,7 @@ struct NodeCommand: ParsableCommand {
     func run() throws {
         let file = try NodeFile(path: config)
         let directory = config.lastIndex(of: "/").map { config[..<$0] } ?? "."
-        let configuration = NodeConfiguration(
+        var configuration = NodeConfiguration(
             node: file.node, listen: (file.listen.address, file.listen.port), adminPort: file.adminPort,
             dataDirectory: file.data,
             certificates: NodeConfiguration.CertificateFiles(
@@ -34,6 +34,7 @@ struct NodeCommand: ParsableCommand {
             faultsFile: file.allowFaults ? "\(directory)/faults.json" : nil,
             metrics: file.metrics.map { (address: $0.address, port: $0.port) },
             version: Suanpan.configuration.version)
+        if file.hasSmallDisk { configuration.disk = NodeFile.smallDisk }
         let logLevel = Logger.Level(rawValue: file.logLevel) ?? .info
         try ClearingNode.run(configuration, logLevel: logLevel, logFormat: logFormat ?? file.logFormat)
     }

@@ -25,6 +25,7 @@ struct PayCommand: PaymentRetry {
             2, because an earlier try may have been accepted.
 
             \(example)
+              suanpan cluster up --card-link --detach
               suanpan pay --debtor 3006 --card tok_visitor --creditor 2 --amount 52.00
             """)
     @Option(help: "Who pays: an id, name, BIC or member id.") var debtor: ParticipantOption?
@@ -44,7 +45,8 @@ struct PayCommand: PaymentRetry {
     var agreement: UInt64?
     @Option(help: "Instead of --debtor and --instructing, the whole id: \(TransactionID.form).")
     var id: TransactionID?
-    @Option(help: "The payer's account. A bank that has a blocked account needs it.") var account: AccountOption?
+    @Option(help: "The payer's account. A bank with blocked accounts needs it. A test account needs --authorise.")
+    var account: AccountOption?
     @Option(help: "Pay with a foreign card: its token, as in tok_visitor. The debtor is its card network.")
     var card: String?
     @Flag(help: "Request authorisation from the debtor's bank.") var authorise = false
@@ -97,6 +99,9 @@ struct PayCommand: PaymentRetry {
                 )
             else { throw Failure.usage("--card: participant \(debtor) is no card network; a new cluster's is 3006") }
             payment.debtorAccount = try workspace.accountKey().token(of: card, at: debtor)
+            if try workspace.cards()?.network == debtor, try workspace.supervisedCards() == nil {
+                Terminal.note("this payment needs a card link: 'suanpan cluster up --card-link' starts one")
+            }
         }
         if authorise || authoriseCreditor || card != nil {
             payment.requestAuthorisation(

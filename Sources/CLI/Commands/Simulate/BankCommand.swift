@@ -4,13 +4,15 @@ import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanSimulatedBanks
 import SuanpanSupervisor
+import SuanpanTestAccounts
 import SuanpanWorkspace
 
 struct BankCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "bank", abstract: "Simulate banks that approve or decline authorisation requests.",
         discussion: """
-            By default the banks are realistic: they respond within 20 to 200 ms, and decline 4% of the requests. A \
+            By default the banks respond within 20 to 200 ms. They decline 4% of the requests of 'suanpan load', and \
+            approve all others, unless a test account says otherwise (docs/test-your-integration.md). A \
             line for each second shows the requests, the responses, those that came after the timeout, and the \
             payments whose outcome is not known yet. An idle second has no line.
 
@@ -55,6 +57,7 @@ struct BankCommand: AsyncParsableCommand {
                 topology: try workspace.topology(), identities: try Access.bureaus(for: banks, workspace),
                 agreementFile: workspace.agreementFile)
             configuration.behaviour = behaviour
+            configuration.testAccounts = TestAccountTokens(key: try workspace.accountKey())
             configuration.subscribesToBookings = bookings
             configuration.isFromStart = fromStart
             configuration.leftOut = { atGateway.now }
@@ -118,7 +121,7 @@ struct BankResponseOptions: ParsableArguments {
     @Option(
         help: """
             The share of the requests to decline: SHARE or SHARE:REASON, as in 0.03:accountBlocked. Repeat \
-            the option for more reasons (default: 0.04 in all, for several reasons).
+            the option for more reasons (default: 0.04 of a load, for several reasons).
             """, transform: Self.decline)
     var decline: [BankBehaviour.Decline] = []
     @Option(help: "FROM-TO, as in 10s-20s: an outage, in which requests get no response.", transform: Self.span)
@@ -140,6 +143,7 @@ struct BankResponseOptions: ParsableArguments {
             behaviour.tailMilliseconds = (tail ?? latency).seconds * 1_000
         }
         if !decline.isEmpty { behaviour.declines = decline.filter { $0.share > 0 } }
+        behaviour.declinesOnlyLoad = decline.isEmpty
         behaviour.late = late
         behaviour.contradicting = contradict
         behaviour.repeated = repeated

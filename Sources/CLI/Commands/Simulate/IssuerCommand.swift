@@ -10,7 +10,7 @@ struct IssuerCommand: AsyncParsableCommand {
         commandName: "issuer", abstract: "Simulate the issuer behind a card network, until Ctrl-C.",
         discussion: """
             It speaks ISO 8583 with the network's card link, knows every token, and bills in euros. It declines a payment \
-            of more than 10,000.00. Its books are only in memory. 'suanpan cluster up' runs one by itself.
+            of more than 10,000.00. Its books are only in memory. 'suanpan cluster up --card-link' runs one.
 
             Example:
               suanpan simulate issuer --listen 127.0.0.1:0

@@ -25,14 +25,14 @@ struct CalendarCommand: ParsableCommand {
     /// Changes the operator's overrides of business days.
     static func changeOverrides(
         in workspace: Workspace, mayClose: Bool = false,
-        _ change: (inout CalendarOverrides, _ usual: ClosedRange<BusinessDay>) -> Void
+        _ change: (inout CalendarOverrides, _ usual: ClosedRange<BusinessDay>) throws -> Void
     ) async throws {
         let client = try workspace.admin.asOperator()
         defer { client.close() }
         let calendar = try await client.cluster().topology.calendar
         let now = Clocks.wall()
         var changed = calendar
-        change(&changed.overrides, calendar.usualDays(at: now))
+        try change(&changed.overrides, calendar.usualDays(at: now))
         let first = calendar.openDays(at: now).lowerBound
         let next = changed.openDays(at: now).lowerBound
         guard mayClose || next <= first else {
@@ -154,9 +154,11 @@ struct CalendarRelease: AsyncParsableCommand {
 struct CalendarOpenNext: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "open-next",
-        abstract: "Open the next business day now.",
+        abstract: "Begin the next business day now.",
         discussion: """
-            Payments then continue in a shard that has closed today early.
+            New payments then get that day, from 'pay', the library and the gateway's /v1/caller. So they continue in a \
+            shard that has closed today early. Today stays open until its usual hour. The calendar can be only one \
+            day ahead of its usual hours.
 
             Example:
               suanpan window calendar open-next
@@ -164,10 +166,29 @@ struct CalendarOpenNext: AsyncParsableCommand {
     @OptionGroup var location: WorkspaceOptions
 
     func run() async throws {
+        let client = try location.workspace.admin.asOperator()
+        defer { client.close() }
+        var day = client.topology.calendar.day(at: Clocks.wall())
         try await CalendarCommand.changeOverrides(in: location.workspace) { overrides, usual in
-            overrides.openedThrough = usual.upperBound.next
+            day = max(day, overrides.openedThrough)
+            guard day <= usual.upperBound else {
+                throw Failure(
+                    .notAllowed,
+                    "\(day.compactText) has begun already, and the calendar can be only one day ahead of the clock. "
+                        + "For another change of day, a test needs a new cluster")
+            }
+            day = day.next
+            overrides.openedThrough = day
         }
-        Terminal.say("every shard opens the next day with its next entry; 'suanpan window calendar' shows it")
+        for shard in client.clearingShards {
+            let isOpen = try await waitUntil(every: .milliseconds(20), for: .seconds(5)) {
+                (try? await client.payableDay(of: shard)) ?? .none >= day
+            }
+            guard isOpen else {
+                return Terminal.note("\([shard].named) has not opened the day yet: see 'suanpan window calendar'")
+            }
+        }
+        Terminal.say("business day \(day.compactText) has begun")
     }
 }
 
@@ -175,7 +196,8 @@ struct CalendarConfirm: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "confirm", abstract: "Confirm the date, after the cluster was down for more than two days.",
         discussion: """
-            The shards then close all earlier business days, for good. So check the date first.
+            The shards then close all earlier business days, for good. So check the date first. A local \
+            cluster needs no confirmation: 'cluster up' trusts the clock of this machine.
 
             Example:
               suanpan window calendar confirm --date $(TZ=UTC-8 date +%Y%m%d)
@@ -185,22 +207,7 @@ struct CalendarConfirm: AsyncParsableCommand {
     var date: BusinessDay
 
     func run() async throws {
-        let workspace = location.workspace
-        let client = try workspace.admin.asOperator()
-        defer { client.close() }
-        for shard in client.topology.placements.map(\.shard) {
-            // The reply is `done` once the shard's log has reached the date.
-            let isDone = try await waitUntil(for: .seconds(30)) {
-                let reply = try await querying {
-                    try await client.send(OperateRequest(.confirmDate(shard: shard, today: date)))
-                }
-                guard reply.result == .done || reply.result == .started else {
-                    throw Failure(.refused, "\(reply.message): set the clocks, or name the right day with --date")
-                }
-                return reply.result == .done
-            }
-            guard isDone else { throw Failure.unavailable("\([shard].named) logs nothing") }
-        }
+        try await location.workspace.admin.confirm(date: date)
         Terminal.say("all shards follow their clocks")
     }
 }

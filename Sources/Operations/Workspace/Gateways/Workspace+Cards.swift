@@ -12,12 +12,23 @@ extension Workspace {
 
     package func cardFile(of network: ParticipantID) -> String { "\(gatewayDirectory)/card-link-\(network).sqlite" }
 
-    /// The card network that the supervisor serves: its issuer's port, and its link's admin port.
+    /// The card network of the cluster: its issuer's port, and its link's admin port.
     package func cards() throws(Failure) -> (network: ParticipantID, issuer: Int, admin: Int)? {
         guard hasCluster else { return nil }
         let state = try state()
         guard let network = state.foreign?.cardNetwork, let ports = state.gateways.first else { return nil }
         return (network, Int(ports.port), Int(ports.admin))
+    }
+
+    /// Like `cards`, but `nil` unless the supervisor is to run the link and the issuer.
+    package func supervisedCards() throws(Failure) -> (network: ParticipantID, issuer: Int, admin: Int)? {
+        try state().hasCardLink == true ? cards() : nil
+    }
+
+    /// Lets the supervisor run the link and the issuer whenever it starts the cluster.
+    package func addCardLink() throws(Failure) {
+        guard try cards() != nil else { throw .noCardNetwork }
+        try update { $0.hasCardLink = true }
     }
 
     /// Keeps a second link away from the file, until this process ends.
@@ -44,6 +55,12 @@ extension Workspace {
         defer { close(lock) }
         if isMissing { try certificates.issueServer(name, hosts: [name], by: certificates.issuer()) }
     }
+}
+
+extension Failure {
+    static let noCardNetwork = Failure.usage(
+        "--card-link needs the card network of a cluster with a gateway and generated participants. For another "
+            + "network, see 'suanpan gateway card-link --help'")
 }
 
 extension Certificates {

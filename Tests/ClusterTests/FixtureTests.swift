@@ -1,0 +1,120 @@
+import Foundation
+import SuanpanWire
+import Testing
+
+/// A cluster in a user's tests and scripts. Tests/Judges/integration-page.sh runs the commands of the guide.
+extension RealProcesses {
+    private static let single = ["--nodes", "1", "--shards", "1", "--participants", "30"]
+
+    /// Starts `cluster run` with a shell script, whose command line names `place`. `$TMPDIR` is `place.path`.
+    private func startRun(_ script: String, flags: [String] = [], in place: LocalCluster) throws -> Child {
+        let environment = ["env", "TMPDIR=\(place.path)", "XDG_STATE_HOME=\(place.path)"]
+        return try place.launch(
+            environment + [LocalCluster.binary(), "cluster", "run"] + flags + ["--", "sh", "-c", script, place.root])
+    }
+
+    @Test(arguments: [nil, SIGINT, SIGKILL])
+    func aRunLeavesNothingBehind(signal: Int32?) throws {
+        let place = try LocalCluster()
+        defer { place.end() }
+        let script = """
+            setsid -f env -i sh -c 'sleep 600; :' "$0"
+            du -sm "$SUANPAN_DIR"
+            \(signal == nil ? "exit 7" : "sleep 600; :")
+            """
+        let run = try startRun(script, in: place)
+        if let signal {
+            try run.awaitWhileRunning("the program") { !run.out.isEmpty }
+            run.signal(signal)
+        }
+        let outcome = try run.wait()
+        #expect(outcome.code == signal.map { 128 + $0 } ?? 7, "\(outcome)")
+        #expect(Int(outcome.out.prefix(while: \.isNumber)) ?? .max < 150, "\(outcome)")
+        if signal == SIGKILL { try eventually("the end of all processes") { place.processes.isEmpty } }
+        #expect(try place.processes.isEmpty && FileManager.default.contentsOfDirectory(atPath: place.path).isEmpty)
+    }
+
+    @Test func aKeptRunHasTheVariablesOfEnvAndCanBeAudited() throws {
+        let place = try LocalCluster()
+        defer { place.end() }
+        let script = """
+            before=$(env | sort) && again=$(suanpan cluster env) && eval "$again" && [ "$before" = "$(env | sort)" ] &&
+            suanpan pay --debtor 17 --creditor 2 --amount 1.00 >&2 && printf %s "$SUANPAN_DIR"
+            """
+        let outcome = try startRun(script, flags: ["--keep", "--nodes", "1"], in: place).wait()
+        try #require(outcome.code == 0 && outcome.error.contains("kept \(outcome.out)"), "\(outcome)")
+        let audit = try place.launch([LocalCluster.binary(), "audit", "--dir", outcome.out]).wait()
+        #expect(audit.code == 0, "\(audit)")
+    }
+
+    @Test func eachTestAccountHasItsDocumentedOutcomeAndChangesNoOther() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 2, banksAuthorise: true, gateways: 1)
+        defer { cluster.end() }
+        let page = try String(
+            contentsOfFile: "\(CommandHelp.repository)/docs/test-your-integration.md", encoding: .utf8)
+        let rows = page.matches(of: /\| `(9999\d+)` \| `(\w+)`/).map { (String($0.1), String($0.2)) }
+        #expect(rows.count == 12)
+        let bank = try cluster.gateway(as: 3001)
+        func outcome(_ account: String, at creditor: Int) throws -> String? {
+            let order = """
+                {"amount": "1", "currency": "CNY", "authorisedBy": "creditor", "authorisationTimeout": 3,
+                "creditor": {"participant": \(creditor), "account": "\(account)"}}
+                """
+            return try bank.put("/v1/payments/\(bank.id(UUID().uuidString))", order).json["outcome"] as? String
+        }
+        // A simulated bank, and the stand-in. The row after the silent account would find its bank offline.
+        for creditor in [17, 3002] {
+            for (account, expected) in rows { #expect(try outcome(account, at: creditor) == expected) }
+            #expect(try outcome("0012345678", at: creditor) == "accepted")
+        }
+        try cluster.expectValidAudit()
+    }
+
+    @Test func upCanBeRepeated() throws {
+        let cluster = try LocalCluster()
+        defer { cluster.end() }
+        let up = ["cluster", "up", "--detach", "--json", "--log-level", "debug"] + Self.single
+        let status = try cluster.mustRun(up).json
+        let files = try #require(status["certificates"] as? [String: [String: String]])
+        #expect(files["participant-3001"]?["key"] == "\(cluster.directory)/certificates/participant-3001.key")
+        #expect(status["cardLink"] == nil && cluster.text(".gitignore").hasSuffix("\n*\n"))
+        let pid = try cluster.node(1).pid
+        #expect(try cluster.mustRun(up + ["--card-link"]).json["isCardLinkReady"] as? Bool == true)
+        #expect(try cluster.node(1).pid == pid)
+        try cluster.mustRun(["cluster", "disk", "1", "--slow", "1ms"])
+        try cluster.run("cluster", "up", "--nodes", "3").expect(78, "--nodes (it has 1)")
+        try cluster.down()
+        try cluster.mustRun(up)
+    }
+
+    @Test func aWorkspaceAmongOtherFilesIgnoresOnlyItsOwn() throws {
+        let cluster = try LocalCluster()
+        defer { cluster.end() }
+        try FileManager.default.createDirectory(atPath: cluster.path, withIntermediateDirectories: false)
+        _ = try cluster.file("cluster/.gitignore", "mine")
+        try cluster.mustRun(["cluster", "create"] + Self.single)
+        let rules = cluster.text(".gitignore").split(separator: "\n")
+        #expect(rules.contains("mine") && rules.contains("/certificates") && !rules.contains("*"))
+        #expect(cluster.text("node-1/node.yaml").contains("allowFaults: false"), "it may be deployed")
+        try cluster.mustRun(["cluster", "purge"])
+        #expect(cluster.text(".gitignore").hasPrefix("mine\n"))
+    }
+
+    @Test func upClearsAfterAWeekend() throws {
+        let cluster = try LocalCluster()
+        defer { cluster.end() }
+        try cluster.mustRun(["cluster", "create", "--allow-faults"] + Self.single)
+        var faults = NodeFaults()
+        faults.clockMilliseconds = -4 * 86_400_000
+        _ = try cluster.file(
+            "cluster/node-1/faults.json", String(decoding: JSONEncoder().encode(faults), as: UTF8.self))
+        let node = try cluster.launch([LocalCluster.binary(), "node", "--config", "\(cluster.path)/node-1/node.yaml"])
+        try cluster.mustRun(["cluster", "init"])
+        let port = try cluster.node(1).adminPort
+        try eventually("a business day in the past") { try HTTP.get("/status", port: port).body.contains("openDays") }
+        node.signal(SIGTERM)
+        _ = try node.wait()
+        try cluster.upAgain()
+        #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
+    }
+}
