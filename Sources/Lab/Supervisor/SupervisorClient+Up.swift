@@ -62,7 +62,7 @@ extension SupervisorClient {
         let state = try workspace.state()
         guard state.hasBanks else { return }
         let atGateway = GatewayParticipants(workspace).now.count { $0.rawValue <= state.participants }
-        let isReady = try await poll(for: .startTimeout) { () -> Bool? in
+        let isReady = try await poll(every: .milliseconds(10), for: .startTimeout) { () -> Bool? in
             guard let banks = try workspace.supervision()?[Child.banks().name], banks.isRunning else { return false }
             return banks.report?.participants ?? -1 >= state.participants - atGateway ? true : nil
         }
@@ -87,7 +87,7 @@ extension SupervisorClient {
     private func awaitStatus(_ what: String, _ timeout: Duration, missing: (ClusterStatus) -> [String]) async throws {
         let topology = try workspace.topology()
         var lacks: [String] = []
-        try await waitUntil(for: timeout) {
+        try await waitUntil(every: .milliseconds(25), for: timeout) {
             lacks = missing(try await workspace.survey(topology))
             return try lacks.isEmpty || !failedNodes().isEmpty
         }

@@ -25,7 +25,7 @@ extension Admin {
             var reason = ""
             let reply = try await poll(for: timeout) { () -> FoundReply? in
                 do throws(Failure) {
-                    return try await probe.send(request, to: topology.node(request.node)!)
+                    return try await probe.call(request, to: topology.node(request.node)!).get()
                 } catch {
                     guard error.code == .nodeUnreachable else { throw Failure.configuration("\(error)") }
                     reason = "\(error)"

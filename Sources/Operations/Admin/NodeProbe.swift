@@ -26,10 +26,6 @@ package struct NodeProbe: Sendable {
         try await send(FoundRequest(.inspect, to: node.id), to: node)
     }
 
-    func send(_ request: FoundRequest, to node: TopologyNode) async throws(Failure) -> FoundReply {
-        try await send(request, to: node, timeout: .seconds(request.step == .inspect ? 2 : 10))
-    }
-
     package func send<R: Request>(
         _ request: R, to node: TopologyNode, timeout: Duration = .seconds(2)
     ) async throws(Failure) -> R.Reply {

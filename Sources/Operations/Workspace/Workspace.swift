@@ -4,6 +4,7 @@ import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanFiles
 import SuanpanText
+import Synchronization
 
 /// The workspace of one cluster: its folder, with the names of its files. docs/reference/files.md says what
 /// is in each.
@@ -64,9 +65,19 @@ package struct Workspace: Hashable, Sendable {
         return state
     }
 
+    /// The topology that was parsed last, with its text. Parsing takes milliseconds, and a start needs it many times.
+    private static let lastTopology = Mutex<(text: [UInt8], topology: ClusterTopology)?>(nil)
+
     package func topology() throws(Failure) -> ClusterTopology {
         guard hasCluster else { throw .noCluster(workspace: root) }
-        return try Failure.configuring { try TopologyFile.topology(path: topologyFile) }
+        let text = try? FileStore.bytes(topologyFile)
+        if let last = Self.lastTopology.withLock({ $0 }), last.text == text { return last.topology }
+        let topology = try Failure.configuring { try TopologyFile.topology(path: topologyFile) }
+        // Another command may have replaced the file meanwhile.
+        if let text, text == (try? FileStore.bytes(topologyFile)) {
+            Self.lastTopology.withLock { $0 = (text, topology) }
+        }
+        return topology
     }
 
     /// Whether the files describe a cluster whose nodes run on this machine (docs/operating/deployment.md,

@@ -62,7 +62,7 @@ struct ClusterBanks {
                     Supervisor.report(report)
                 }
             }
-            try await Task.sleep(for: .milliseconds(100))
+            try await Task.sleep(for: .milliseconds(known?.count ?? -1 < generated ? 20 : 100))
         }
     }
 

@@ -61,6 +61,8 @@ struct ClusterRun: AsyncParsableCommand {
             Terminal.note("the cluster is ready after \(Int(began.duration(to: .now) / .milliseconds(1))) ms")
             let exit = try await program.run(in: environment)
             try Task.checkCancellation()
+            // A graceful stop takes a second, and nobody will read these files again.
+            for child in try await supervisor.children() where !keep { try await supervisor.stop(child.name) }
             return exit.code
         }
     }
