@@ -88,15 +88,15 @@ let sources: [Target] = [
     // What an operator does to a cluster.
     coldLibrary(
         "Operations/Workspace", imports: "ClearingModel", "Codes", "CommandSupport", "Configuration", "Digests", "FX",
-        "FileFormats", "Files", "Settlement", "SuanpanClient", "TLS", "Text", "Wire"),
+        "Faults", "FileFormats", "Files", "Settlement", "SuanpanClient", "TLS", "Text", "Wire"),
     coldLibrary(
         "Operations/Admin", imports: "Backup", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
         "Files", "Growth", "HTTP", "ISO20022", "Meters", "Settlement", "SuanpanClient", "TLS", "Text", "Wire",
         "Workspace", "AsyncAlgorithms", "SystemPackage"),
     coldLibrary(
         "Operations/GatewayProcess", imports: "Cards", "ClearingModel", "CommandSupport", "Configuration", "FX",
-        "Files", "Gateway", "GatewayStore", "HTTP", "ISO20022", "Service", "SuanpanClient", "TLS", "Workspace",
-        "Logging", "ServiceLifecycle"),
+        "Faults", "Files", "Gateway", "GatewayStore", "HTTP", "ISO20022", "Service", "SuanpanClient", "TLS", "Text",
+        "Workspace", "Logging", "ServiceLifecycle"),
 
     // Independent checks of the core.
     library("Verification/Audit", imports: "CChecksum", "ClearingModel", "Text"),
@@ -123,8 +123,8 @@ let sources: [Target] = [
         "Workload", "DequeModule", "NIOCore", "NIOPosix"),
     coldLibrary(
         "Lab/Experiments", imports: "Admin", "Audit", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
-        "Embedded", "FX", "Faults", "Files", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor",
-        "Text", "Wire", "Workload", "Workspace", "NIOCore", "ServiceLifecycle"),
+        "Embedded", "FX", "Faults", "Files", "GatewayModel", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient",
+        "Supervisor", "Text", "Wire", "Workload", "Workspace", "NIOCore", "ServiceLifecycle"),
     coldLibrary(
         "Lab/Console", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Embedded",
         "Faults", "Files", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor", "Text", "Wire",

@@ -17,6 +17,7 @@ declare -A paths=(
     [examples]='Sources/CLI/'
     [chaos]='Sources/(Support/Faults|Lab/Experiments/(Books|Chaos|Runner))/|cluster/scenarios/|scripts/chaos'
     [gateway]='Gateway|gateway|Cards|Judges/card|Support/SQL/|openapi'
+    [integration]='Experiments/Program/|docs/examples/|scenarios/integration|Judges/integration|GatewayFault'
     [conformance]='ISO20022|Judges/conformance'
     [fuzz]='Tests/Fuzzer/|scripts/fuzz|Support/Text/(JSON|CSV)|XMLReader|CardMessage|FrameDecoder'
     [oversight]='Oversight|oversight|ArchiveRows|Judges/spark'
@@ -62,6 +63,7 @@ run_slice() {
             step 'PostgreSQL, schemathesis, Chromium' Tests/Judges/gateway-test.sh
             step 'the card link and pyiso8583' Tests/Judges/card-test.sh
             ;;
+        integration) step 'the examples and three bugs under chaos' Tests/Judges/integration.sh ;;
         conformance) skip_code=77 step 'ISO 20022 samples (SUANPAN_TEST_DATA)' Tests/Judges/conformance.sh ;;
         fuzz) step 'the parsers under libFuzzer' scripts/fuzz.sh ;;
         oversight)

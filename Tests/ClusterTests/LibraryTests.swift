@@ -10,30 +10,35 @@ extension TimedProcesses {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2)
         defer { cluster.end() }
         try cluster.giveTimeToAnswer(17...17)
-        try cluster.mustRun(["participants", "certify", "17"])
-        func example(_ name: String, as participant: Int) throws -> Child {
+        for bank in ["17", "18"] { try cluster.mustRun(["participants", "certify", bank]) }
+        func example(_ name: String, _ arguments: String..., as participant: Int) throws -> Child {
             let program = try URL(fileURLWithPath: LocalCluster.binary()).deletingLastPathComponent().path + "/\(name)"
-            // Into a file, `print` would keep its lines until the program ends.
-            return try cluster.launch(
-                ["stdbuf", "-oL", program, cluster.address(of: 1)] + cluster.files(of: participant))
+            let files = zip(["CA", "CERT", "KEY"], cluster.files(of: participant)).map { "SUANPAN_\($0)=\($1)" }
+            let others = ["SUANPAN_NODES=\(try cluster.address(of: 1))", "SUANPAN_COUNTERPARTY=17"]
+            return try cluster.launch(["env"] + files + others + [program] + arguments)
         }
         let bank = try example("example-bank", as: 17)
-        let paid = try example("example-payer", as: 1).wait()
-        let id = try #require(paid.out.firstMatch(of: /^(\S+) is accepted in window 1\n/), "\(paid)").1
-        try eventually("the bank books it") { bank.out.contains("booked \(id), 5200 minor units") }
+        let paid = try example("example-payer", "1", as: 18).wait()
+        let credit = try #require(paid.out.firstMatch(of: /"id": ("\S+"), "outcome": "accepted"/), "\(paid)").1
+        try eventually("the bank books it") { bank.out.contains("\"booking\": \(credit)") }
+        var debit = Instruction(
+            id: Payment(sequence: 2).id, kind: .gatewayPayment, amount: 5_200, currency: 156, creditor: ParticipantID(2))
+        debit.requestAuthorisation()
+        #expect(try await cluster.connect(as: 1).pay(debit).outcome == .accepted)
+        let id = "\(debit.id)"
         let large = Payment(sequence: 1, creditor: 2, amount: 100_001)
         let declined = try cluster.run(["pay", "--authorise", "--wait", "20s"] + large.arguments)
         #expect(declined.code == 1 && declined.out.contains("accountLimitExceeded"), "\(declined)")
 
         // The creditor sees the whole payment, and a stranger nothing.
-        let shown = try cluster.mustRun(["payment", String(id), "--as", "2"])
+        let shown = try cluster.mustRun(["payment", id, "--as", "2"])
         for text in ["CNY 52.00\n", "gatewayPayment\n", "approved; authoriser ", "window 1 is not settled yet"] {
             #expect(shown.out.contains(text), "\(shown)")
         }
-        let fields = try cluster.mustRun(["payment", String(id), "--json"]).json
+        let fields = try cluster.mustRun(["payment", id, "--json"]).json
         #expect(fields["amount"] as? Int == 5_200 && fields["creditor"] as? Int == 2, "\(fields)")
         #expect(fields["outcome"] as? String == "accepted" && fields["authorisation"] as? String == "approved")
-        let stranger = try cluster.run("payment", String(id), "--as", "3")
+        let stranger = try cluster.run("payment", id, "--as", "3")
         #expect(
             stranger.code == 2 && stranger.out.contains("not found") && !stranger.out.contains("CNY"), "\(stranger)")
     }

@@ -30,8 +30,10 @@ expect "the reconciliation" "2 0" "$(tail -n 1 page.out | jq -r '"\(.payments) \
 expect "the lines of the statement" 3 "$(wc -l <statement.csv)"
 
 suanpan gateway add 3002 --no-stand-in >/dev/null
-start_bank() { "$python" "$root/docs/examples/bank.py" "$GATEWAY_ADDRESS" "$files/participant-3002" & bank=$!; }
-pay() { timeout 60 "$python" "$root/docs/examples/payer.py" "$GATEWAY_ADDRESS" "$files/participant-3001" "$1"; }
+export SUANPAN_GATEWAY=$GATEWAY_ADDRESS SUANPAN_CA=$files/ca.pem SUANPAN_COUNTERPARTY=3002
+act_as() { export SUANPAN_PARTICIPANT=$1 SUANPAN_CERT=$files/participant-$1.pem SUANPAN_KEY=$files/participant-$1.key; }
+start_bank() { act_as 3002; "$python" "$root/docs/examples/bank.py" & bank=$!; }
+pay() { act_as 3001; timeout 60 "$python" "$root/docs/examples/payer.py" "$1"; }
 paid="FROM entries WHERE amount = 5200"
 trap 'kill $bank 2>/dev/null; suanpan gateway add 3002 --stand-in >/dev/null' EXIT
 

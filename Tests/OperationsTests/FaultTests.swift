@@ -81,7 +81,7 @@ struct FaultTests {
     @Test func faultsThatCannotBe() {
         let impossible: [Fault] = [
             .partition(.ring), .partition(.around(.all)), .partition(.between(one, one, isOneWay: false)),
-            .reset(.clients(one)),
+            .slow(.clients(one), Fault.Pace(delayMilliseconds: 1)),
             .kill(.node(NodeID(9))),
         ]
         for fault in impossible {

@@ -1,9 +1,13 @@
 """Authorises credits to its accounts, and books each payment once. It declines debits: they need a hold on the funds.
-python3 bank.py https://localhost:7400 .suanpan/certificates/participant-3002   (without stand-in)"""
-import os, requests, sqlite3, sys, time
 
-gateway, files = sys.argv[1:]
-tls = {"cert": (f"{files}.pem", f"{files}.key"), "verify": f"{os.path.dirname(files)}/ca.pem"}
+eval "$(suanpan cluster env)"; suanpan gateway add $SUANPAN_PARTICIPANT --no-stand-in; python3 bank.py
+suanpan chaos run integration -- python3 bank.py
+"""
+import json, os, requests, sqlite3, sys, time
+
+env = os.environ
+gateway, journal = env["SUANPAN_GATEWAY"], env.get("SUANPAN_JOURNAL", "bank.jsonl")
+tls = {"cert": (env["SUANPAN_CERT"], env["SUANPAN_KEY"]), "verify": env["SUANPAN_CA"]}
 ACCOUNTS = {"6222 0212 3456 7890"}
 
 def call(method, path, ends=(200,), **more):
@@ -12,10 +16,10 @@ def call(method, path, ends=(200,), **more):
             reply = requests.request(method, f"{gateway}/v1/{path}", timeout=60, **more, **tls)
             if reply.status_code in ends: return reply.json()
             if reply.status_code not in (202, 429, 503): sys.exit(reply.text)  # 410: reconcile, since events are lost
-        except requests.RequestException as error: print(error, file=sys.stderr)
+        except requests.RequestException as error: print(f"{method} {path}: {type(error).__name__}", file=sys.stderr)
         time.sleep(1)
 
-books = sqlite3.connect("bank.sqlite")
+books = sqlite3.connect(os.path.join(os.path.dirname(journal), "bank.sqlite"))
 books.executescript("""CREATE TABLE IF NOT EXISTS entries (ledgerId PRIMARY KEY, id, type, account, amount);
     CREATE TABLE IF NOT EXISTS cursor AS SELECT NULL AS next""")
 while True:
@@ -34,8 +38,10 @@ while True:
                 if "original" in payment:  # Anybody can name any original and account: only the books know them.
                     query = "SELECT max(account) FROM entries WHERE ? IN (id, ledgerId) AND type <> ?"
                     [account] = books.execute(query, [payment["original"], kind]).fetchone()
-                books.execute("INSERT OR IGNORE INTO entries VALUES (?, ?, ?, ?, ?)", (payment["ledgerId"],
+                entry = books.execute("INSERT OR IGNORE INTO entries VALUES (?, ?, ?, ?, ?)", (payment["ledgerId"],
                     payment["id"], kind, account if account in ACCOUNTS else "suspense", int(payment["amount"])))
+                if entry.rowcount and kind == "credit":
+                    with open(journal, "a") as file: file.write(json.dumps({"booking": payment["ledgerId"]}) + "\n")
             elif kind == "lost":  # After a disaster. If it is sent again, it comes as a new event.
                 books.execute("DELETE FROM entries WHERE ledgerId = ?", [payment["ledgerId"]])
         books.execute("UPDATE cursor SET next = ?", [page["next"]])

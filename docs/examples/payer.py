@@ -1,36 +1,54 @@
-"""Pays an order once, whatever fails. Run it again after a crash.
+"""Pays each order once, whatever fails. Run it again after a crash. Without orders, it makes some up until SIGTERM.
 
-python3 payer.py https://localhost:7400 .suanpan/certificates/participant-3001 order-1234
+eval "$(suanpan cluster env)"; python3 payer.py order-1234
+suanpan chaos run integration -- python3 payer.py
 """
-import os, sqlite3, sys, time
+import itertools, json, os, signal, sqlite3, sys, threading, time
 import requests
 
-gateway, files, order = sys.argv[1:]
-tls = {"cert": (f"{files}.pem", f"{files}.key"), "verify": f"{os.path.dirname(files)}/ca.pem"}
+env = os.environ
+me, journal = env["SUANPAN_PARTICIPANT"], env.get("SUANPAN_JOURNAL", "payer.jsonl")
+tls = {"cert": (env["SUANPAN_CERT"], env["SUANPAN_KEY"]), "verify": env["SUANPAN_CA"]}
+orders = sqlite3.connect(os.path.join(os.path.dirname(journal), "payer.sqlite"), isolation_level=None)
+orders.execute("CREATE TABLE IF NOT EXISTS orders (reference PRIMARY KEY, id)")
+PAYMENT = {"amount": "5200", "currency": "CNY", "text": "Tea", "authorisedBy": "creditor", "authorisationTimeout": 30,
+    "debtor": {"account": "0012345678", "name": "Li Wei"},
+    "creditor": {"participant": int(env["SUANPAN_COUNTERPARTY"]), "account": "6222 0212 3456 7890", "name": "王芳"}}
+
+def believe(**line):
+    with open(journal, "a") as file: file.write(json.dumps(line) + "\n")
 
 def call(method, path, body=None):
-    while True:  # No reply, 202, 429 and 503 say nothing about a payment: send the same request again.
-        try:
-            reply = requests.request(method, f"{gateway}/v1/{path}", json=body, timeout=30, **tls)
-            if reply.status_code == 200:
-                return reply.json()
-            if reply.status_code not in (202, 429, 503):
-                sys.exit(f"{reply.text}An earlier try may have paid: find out before you take another id.")
-        except requests.RequestException as error:
-            print(error, file=sys.stderr)
-        time.sleep(1)
+    """Returns None after no reply, 202, 429 or 503. They say nothing about a payment."""
+    try:
+        reply = requests.request(method, f"{env['SUANPAN_GATEWAY']}/v1/{path}", json=body, timeout=5, **tls)
+        if reply.status_code == 200:
+            return reply.json()
+        if reply.status_code not in (202, 429, 503):
+            sys.exit(f"{reply.text}An earlier try may have paid: find out before you take another id.")
+    except requests.RequestException as error:
+        print(f"{method} {path}: {type(error).__name__}", file=sys.stderr)
+    time.sleep(1)
 
-caller = call("GET", "caller")
-me = caller["participants"][0]["participant"]
-# The id is on disk before it is sent. Made anew after midnight, it would be another payment.
-with sqlite3.connect("payer.sqlite") as orders:
-    orders.execute("CREATE TABLE IF NOT EXISTS orders (reference PRIMARY KEY, id)")
+def pay(order):
+    while not (caller := call("GET", "caller")): pass
+    # The id is on disk before it is sent. Made anew after midnight, it would be another payment.
     orders.execute("INSERT OR IGNORE INTO orders VALUES (?, ?)", (order, f"{me}-{me}-{caller['day']}-{order}"))
-[id] = orders.execute("SELECT id FROM orders WHERE reference = ?", [order]).fetchone()
+    [id] = orders.execute("SELECT id FROM orders WHERE reference = ?", [order]).fetchone()
+    believe(order=order, id=id)
+    while not (payment := call("PUT", f"payments/{requests.utils.quote(id, safe='')}", PAYMENT)):
+        pass  # The same request again, under the same id.
+    believe(order=order, id=id, outcome=payment["status"])
+    return payment
 
-payment = call("PUT", f"payments/{requests.utils.quote(id, safe='')}", {
-    "amount": "5200", "currency": "CNY", "text": "Tea", "authorisedBy": "creditor", "authorisationTimeout": 30,
-    "debtor": {"account": "0012345678", "name": "Li Wei"},
-    "creditor": {"participant": 3002, "account": "6222 0212 3456 7890", "name": "王芳"}})
-print(id, payment["outcome"])
-sys.exit(payment["status"] != "accepted")
+for order in sys.argv[1:]:
+    payment = pay(order)
+    print(payment["id"], payment["outcome"])
+    if payment["status"] != "accepted": sys.exit(1)
+if not sys.argv[1:]:
+    stop = threading.Event()
+    signal.signal(signal.SIGTERM, lambda *_: stop.set())  # The open order is finished first.
+    for number in itertools.count(1):
+        if stop.is_set(): break
+        pay(f"order-{number}")
+        time.sleep(0.1)

@@ -63,6 +63,10 @@ extension Supervisor {
 
     private func act(_ fault: ActiveFault) async throws {
         let nodes = fault.nodes
+        if let inside = fault.insideGateways {
+            try workspace.gatewayFaults.begin(inside, number: fault.number)
+            if let count = inside.count { Task { await report { try await end(fault.number, afterHits: count) } } }
+        }
         switch fault.action {
         case .kill where now.isElsewhere && !nodes.isEmpty: try await crash(nodes)
         case .kill: await kill(fault.holds)
@@ -81,6 +85,16 @@ extension Supervisor {
         }
     }
 
+    /// Ends a fault of the gateways when its count is used up. Returns early if it ends in another way.
+    private func end(_ number: Int, afterHits count: Int) async throws {
+        while now.faults.contains(where: { $0.number == number }) {
+            if workspace.gatewayFaults.hitCount(of: number) >= count {
+                _ = try await change { try await $0.heal { $0.number == number } }
+            }
+            try await Task.sleep(for: .milliseconds(50))
+        }
+    }
+
     /// Runs work that no caller waits for, and reports its error as progress.
     private func report(_ work: () async throws -> Void) async {
         do { try await work() } catch { if !Task.isCancelled || !(error is CancellationError) { progress("\(error)") } }
@@ -91,6 +105,7 @@ extension Supervisor {
     func heal(_ isMeant: @Sendable (ActiveFault) -> Bool) async throws -> [ActiveFault] {
         let ended = now.faults.filter(isMeant)
         let changed = try setNodeFaults(now.faults.filter { !isMeant($0) })
+        for fault in ended where fault.kind.isInsideGateway { try workspace.gatewayFaults.end(fault.number) }
         now.faults.removeAll(where: isMeant)
         for fault in ended { faultTasks.removeValue(forKey: fault.number)?.cancel() }
         // A process that has lost its power never continues.

@@ -77,7 +77,7 @@ extension Supervisor {
                     + "get faults of links, disks and clocks")
         }
         if !fault.holds.isEmpty, !fault.holds.contains(where: runs), !now.isElsewhere || nodes.isEmpty {
-            let target = fault.kind == .gateway ? "gateways" : nodes.isEmpty ? "banks" : nodes.target
+            let target = fault.kind.needsGateways ? "gateways" : nodes.isEmpty ? "banks" : nodes.target
             throw Failure(
                 .noSuchTarget,
                 "no \(fault.text), because nothing runs there: 'suanpan cluster restart \(target)' changes this")
@@ -86,6 +86,16 @@ extension Supervisor {
             throw Failure(.noSuchTarget, "no \(fault.text), because this cluster runs no simulated banks")
         }
         let state = try workspace.state()
+        if fault.kind.isInsideGateway {
+            guard now.children.contains(where: { $0.child.gateway != nil }) else {
+                throw Failure(.noSuchTarget, "this cluster runs no gateway: 'suanpan cluster up' makes one that does")
+            }
+            guard state.allowFaults else {
+                throw Failure(
+                    .faultsDisabled,
+                    "fault injection is disabled: 'suanpan cluster restart all --allow-faults' enables it")
+            }
+        }
         if fault.action == .wipe, !acceptsLoss {
             let lost = Set(fault.nodes + state.nodes.filter { workspace.diskProblem(of: $0) != nil }.map(\.id))
             let shards = status.groups.filter { group in
@@ -141,6 +151,7 @@ extension Workspace {
     /// Call this only while no node runs.
     func removeNodeFaults() throws(Failure) {
         for node in try state().nodes { try FileStore.removeAll(nodeFaultFile(node.id)) }
+        try gatewayFaults.removeAll()
     }
 }
 

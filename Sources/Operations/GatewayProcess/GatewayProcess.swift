@@ -23,7 +23,8 @@ package struct GatewayProcess: Sendable {
     package var store: String?
     /// The folder with ISO's XSD files.
     package var schemas: String?
-    /// Whether a supervisor has chosen the options, so that no error should tell the user to change them.
+    /// Whether a supervisor has chosen the options, so that no error should tell the user to change them. Only then
+    /// does the gateway take injected faults.
     package var isSupervised = false
 
     package init(_ workspace: Workspace, number: Int, host: String, adminHost: String) {
@@ -87,7 +88,7 @@ package struct GatewayProcess: Sendable {
                 members: members, reader: reader, key: try workspace.accountKey(),
                 messages: try MessageStore(location: location), inbox: try Inbox(path: inbox, topology: topology),
                 schemas: try schemas.map(Schemas.init(folder:)), exchange: exchange, cardNetworks: file.cardNetworks,
-                log: log)
+                faults: isSupervised ? SupervisedFaults(files: workspace.gatewayFaults) : nil, log: log)
         }
         let server = GatewayServer(
             gateway: gateway, host: host, port: ports.https, adminHost: adminHost, adminPort: ports.admin,

@@ -163,10 +163,12 @@ extension Gateway {
         async throws -> [[UInt8]]
     {
         let calendar = reader.topology.calendar
-        return try await described(lines, for: party).compactMap { view in
+        let events = try await described(lines, for: party).compactMap { view -> Event? in
             guard var event = Event(view, for: party) else { return nil }
             if let agents { event.addISO20022(for: party, agents, calendar, isLost: areLost) }
-            return JSON.bytes(areLost ? event.lost : event)
+            return areLost ? event.lost : event
         }
+        let repeated = faults?.repeatedEvents(of: events.map(\.payment.record.id)) ?? []
+        return (events + repeated.map { events[$0] }).map { JSON.bytes($0) }
     }
 }

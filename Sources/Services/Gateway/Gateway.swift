@@ -68,12 +68,14 @@ package final class Gateway: Sendable {
     let exchange: ExchangeSettings?
     let provider = Mutex(FXProvider.Status())
     let cardNetworks: [ParticipantID]
+    let faults: (any FaultSource)?
     let agentCache = AgentCache()
     private let roster: Mutex<[ParticipantID: Member]>
 
     package init(
         members: [ParticipantID: Member], reader: SuanpanClient, key: AccountKey, messages: MessageStore, inbox: Inbox,
-        schemas: Schemas? = nil, exchange: ExchangeSettings? = nil, cardNetworks: [ParticipantID] = [], log: Logger
+        schemas: Schemas? = nil, exchange: ExchangeSettings? = nil, cardNetworks: [ParticipantID] = [],
+        faults: (any FaultSource)? = nil, log: Logger
     ) {
         roster = Mutex(members)
         self.reader = reader
@@ -83,6 +85,7 @@ package final class Gateway: Sendable {
         self.schemas = schemas
         self.exchange = exchange
         self.cardNetworks = cardNetworks
+        self.faults = faults
         self.log = log
     }
 

@@ -46,7 +46,7 @@ extension ClearingNode {
         clock.wallOffset = new.clockMicroseconds
         if new.disk != old.disk { diskGate?.set(new.disk) }
         // Only connections to clients have no gate yet.
-        if new.areClientsPartitioned { for id in connections.keys where gates[id] == nil { makeGate(for: id) } }
+        if new.affectsClients { for id in connections.keys where gates[id] == nil { makeGate(for: id) } }
         for (id, gate) in gates { setWays(of: gate, on: id) }
         let before = old.texts
         let after = new.texts
@@ -70,7 +70,7 @@ extension ClearingNode {
     // MARK: Gates
 
     /// Gives a new connection its gate, if it needs one: links to other nodes if this node takes faults or the other
-    /// one is far away, and clients while they are partitioned. Operators get none: they watch faults, and end them.
+    /// one is far away, and clients during a fault of theirs. Operators get none: they watch faults, and end them.
     ///
     /// - Parameter peer: the other node; `nil` = a client.
     func makeGate(for id: ConnectionID, to peer: NodeID? = nil) {
@@ -79,7 +79,7 @@ extension ClearingNode {
             gate.distance = distance
             return
         }
-        guard peer == nil ? faults.areClientsPartitioned : configuration.faultsFile != nil || distance > .zero else {
+        guard peer == nil ? faults.affectsClients : configuration.faultsFile != nil || distance > .zero else {
             return
         }
         if peer == nil, connections[id]?.peer?.authority(in: cluster).operatorName != nil { return }
@@ -160,10 +160,12 @@ extension ClearingNode {
 }
 
 extension NodeFaults {
-    /// What happens on the connections to a node, or to clients (`nil`).
+    fileprivate var affectsClients: Bool { !link(to: nil).incoming.isClear }
+
+    /// What happens on the connections to a node, or to clients (`nil`). In `links`, clients are peer 0.
     fileprivate func link(to peer: NodeID?) -> Link {
         guard let peer else {
-            var way = Way()
+            var way = link(to: .zero).incoming
             way.isPartitioned = areClientsPartitioned
             return Link(peer: 0, incoming: way, outgoing: way)
         }

@@ -6,7 +6,7 @@ extension NodeFaults {
         var texts: [String] = []
         for link in links {
             for (way, direction) in [(link.incoming, "from"), (link.outgoing, "to")] where !way.isClear {
-                texts.append("\(direction) node \(link.peer): \(way.text)")
+                texts.append("\(direction) \(link.peer == 0 ? "clients" : "node \(link.peer)"): \(way.text)")
             }
         }
         if areClientsPartitioned { texts.append("clients are partitioned") }
@@ -25,7 +25,7 @@ extension NodeFaults {
             let ways = [link.incoming, link.outgoing]
             if ways.contains(where: \.isPartitioned) { kinds.append(("partition", "\(link.peer)")) }
             if ways.contains(where: \.isSlow) { kinds.append(("slow", "\(link.peer)")) }
-            if ways.contains(where: \.breaks) { kinds.append(("reset", "\(link.peer)")) }
+            if ways.contains(where: \.breaks) { kinds.append(("reset", link.peer == 0 ? "clients" : "\(link.peer)")) }
         }
         if areClientsPartitioned { kinds.append(("partition", "clients")) }
         if !disk.isClear { kinds.append(("disk", "")) }

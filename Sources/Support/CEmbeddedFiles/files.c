@@ -153,6 +153,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/gateways-killed.yaml"
     NEXT("scenarios/growth-at-peak.yaml")
 #embed "../../../cluster/scenarios/growth-at-peak.yaml"
+    NEXT("scenarios/integration.yaml")
+#embed "../../../cluster/scenarios/integration.yaml"
     NEXT("scenarios/kills-at-peak.yaml")
 #embed "../../../cluster/scenarios/kills-at-peak.yaml"
     NEXT("scenarios/leader-faults.yaml")

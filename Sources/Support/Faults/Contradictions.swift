@@ -84,7 +84,7 @@ extension Fault {
         guard kind.part == other.kind.part else { return false }
         return switch (scope, other.scope) {
         case (.nodes(let mine), .nodes(let theirs)): mine.meets(theirs, in: scenario)
-        case _ where kind == .gateway: self == other
+        case _ where stoppedGateway != nil: stoppedGateway == other.stoppedGateway
         case _ where kind == .addNode: false
         default: kind == other.kind && scope == other.scope
         }

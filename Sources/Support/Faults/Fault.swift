@@ -30,6 +30,9 @@ package enum Fault: Codable, Hashable, Sendable {
     case centralBank
     /// The process of the gateway with this number ends at once. It starts again when the fault is over.
     case gateway(Int)
+    /// The process of this gateway is paused. Its connections stay open.
+    case pauseGateway(Int)
+    case insideGateways(GatewayFault)
     /// The gateways' senders begin the next business day. The operator opens it only when the fault is over.
     case day
     /// One new node joins in each of these cities. They get the next numbers. This and the next three are no failures,
@@ -85,6 +88,7 @@ package enum Fault: Codable, Hashable, Sendable {
     /// The name in scenarios, commands and reports.
     package enum Kind: String, CaseIterable, Codable, CodingKeyRepresentable, Sendable {
         case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe, bank, centralBank, gateway, day
+        case pauseGateway, loseResponse, delayResponse, repeatEvents
         case addNode = "add-node"
         case decommission, rebalance, recover
 
@@ -96,6 +100,7 @@ package enum Fault: Codable, Hashable, Sendable {
             case .disk: .disk
             case .clock: .clock
             case .bank, .centralBank, .gateway, .day: .participant
+            case .pauseGateway, .loseResponse, .delayResponse, .repeatEvents: .participant
             case .addNode, .decommission, .rebalance, .recover: .map
             }
         }
@@ -106,8 +111,11 @@ package enum Fault: Codable, Hashable, Sendable {
         /// Whether the fault ends by itself, so that its step takes no `for` key.
         package var endsByItself: Bool { self == .restart || part == .map }
 
-        /// Whether a scenario needs `gateways` for it.
-        package var needsGateways: Bool { self == .gateway || self == .day }
+        /// Whether gateways inject it into themselves, which needs `allowFaults` too.
+        package var isInsideGateway: Bool { [.loseResponse, .delayResponse, .repeatEvents].contains(self) }
+
+        /// Whether the cluster needs a gateway for it.
+        package var needsGateways: Bool { isInsideGateway || [.gateway, .pauseGateway, .day].contains(self) }
 
         /// Whether the leaders on its nodes are gone at once.
         package var stopsLeaders: Bool { part == .process && self != .restart }
@@ -143,6 +151,8 @@ package enum Fault: Codable, Hashable, Sendable {
         case .bank: (.bank, .participant)
         case .centralBank: (.centralBank, .participant)
         case .gateway: (.gateway, .participant)
+        case .pauseGateway: (.pauseGateway, .participant)
+        case .insideGateways(let fault): (fault.kind, .participant)
         case .day: (.day, .participant)
         case .addNode: (.addNode, .cluster)
         case .decommission(let target): (.decommission, .nodes(target))
@@ -173,7 +183,15 @@ package enum Fault: Codable, Hashable, Sendable {
         case .restart(let target): .restart(try new(target))
         case .wipe(let target): .wipe(try new(target))
         case .decommission(let target): .decommission(try new(target))
-        case .bank, .centralBank, .gateway, .day, .addNode, .rebalance, .recover: self
+        case .bank, .centralBank, .gateway, .pauseGateway, .insideGateways, .day, .addNode, .rebalance, .recover: self
+        }
+    }
+
+    /// The number of the gateway whose process the fault stops.
+    var stoppedGateway: Int? {
+        switch self {
+        case .gateway(let number), .pauseGateway(let number): number
+        default: nil
         }
     }
 

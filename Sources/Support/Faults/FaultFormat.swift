@@ -29,7 +29,7 @@ struct FaultFormat {
         case .restart: return .restart(try target(value))
         case .wipe: return .wipe(try target(value))
         case .partition: return .partition(try links(value, kind, moreKeys: ["clients"]))
-        case .reset: return .reset(try links(value, kind))
+        case .reset: return .reset(try links(value, kind, moreKeys: ["clients"]))
         case .slow: return .slow(try links(value, kind, moreKeys: Self.paceKeys), try pace(value))
         case .disk: return try disk(value)
         case .clock: return try clock(value)
@@ -42,6 +42,14 @@ struct FaultFormat {
             _ = try value.choice("centralBank", of: ["down"])
             return .centralBank
         case .gateway: return .gateway(try value.number("gateway", in: Scenario.Gateways.numbers))
+        case .pauseGateway: return .pauseGateway(try value.number("pauseGateway", in: Scenario.Gateways.numbers))
+        case .loseResponse: return .insideGateways(GatewayFault(.loseResponse, count: try count(value)))
+        case .repeatEvents: return .insideGateways(GatewayFault(.repeatEvents, count: try count(value)))
+        case .delayResponse:
+            let block = try value.block("'delayResponse'", keys: ["count", "delay"])
+            let delay = try milliseconds(try block.required("delay"), "delay")
+            let count = try count(try block.required("count"))
+            return .insideGateways(GatewayFault(.delayResponse(milliseconds: delay), count: count))
         case .day:
             _ = try value.choice("day", of: ["next"])
             return .day
@@ -64,6 +72,11 @@ struct FaultFormat {
         case .disk(_, .stall): return try value.block("'disk'", keys: Self.diskKeys)["stall"]?.seconds("stall")
         default: return nil
         }
+    }
+
+    /// How many responses or events a fault hits; `nil` for `all`.
+    private func count(_ value: YAMLValue) throws(ConfigurationError) -> Int? {
+        try value.text("the count") == "all" ? nil : try value.number("the count", in: GatewayFault.counts)
     }
 
     // MARK: - Nodes
@@ -272,7 +285,11 @@ extension FaultFormat {
             return [.init(name, Node(line: [.init("node", node(target)), .init("jump", jump)])), end]
         case .bank(let bank): return [.init(name, bank?.description ?? "all"), end]
         case .centralBank: return [.init(name, "down"), end]
-        case .gateway(let number): return [.init(name, number), end]
+        case .gateway(let number), .pauseGateway(let number): return [.init(name, number), end]
+        case .insideGateways(let fault):
+            let count = fault.count?.description ?? "all"
+            guard fault.delay > 0 else { return [.init(name, count), end] }
+            return [.init(name, Node(line: [.init("count", count), .init("delay", fault.delay.timeText)])), end]
         case .day: return [.init(name, "next"), end]
         }
     }

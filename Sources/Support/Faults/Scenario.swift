@@ -25,7 +25,7 @@ package struct Scenario: Codable, Hashable, Sendable {
     /// The texts are the raw values of `LoadMix`, `LoadCredits` and `LoadAuthorisations`. `LoadConfiguration` explains
     /// the limits on requests.
     package struct Load: Codable, Hashable, Sendable {
-        /// Payments per second. `nil` = as many as the cluster takes.
+        /// Payments per second. `nil` = as many as the cluster takes; 0 = only a user's program pays.
         package var rate: Int? = 20_000
         /// The rate in percent of the capacity, until a trial has measured the capacity and set `rate`.
         package var percent: Int?
@@ -58,6 +58,8 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var perShard: Int?
         package var seed: UInt64 = 1
         package init() {}
+
+        package var isIdle: Bool { rate == 0 }
     }
 
     /// How the simulated banks respond.

@@ -134,7 +134,7 @@ package enum ScenarioFile {
             load.percent = percent
         } else {
             let isMaximum = try block["rate"]?.text("rate") == "max"
-            load.rate = isMaximum ? nil : try count("rate", upTo: 100_000_000) ?? load.rate
+            load.rate = isMaximum ? nil : try block["rate"]?.number("rate", in: 0...100_000_000) ?? load.rate
         }
         load.isOverload = try block["overload"]?.flag("overload") ?? false
         load.capacity = try count("capacity", upTo: 100_000_000)

@@ -45,7 +45,7 @@ struct StepReader {
         let kind = try Fault.Kind(of: item, besides: Self.times, example: "{at: 5s, kill: 3, for: 2s}")
         let block = try item.block("fault \(number)", keys: Self.times + [kind.rawValue])
         let value = try block.required(kind.rawValue)
-        let begins = try beginning(number, block)
+        let begins = try beginning(number, kind, block)
         let fault = try faults.fault(kind, value)
         if kind == .bank, scenario.banks == nil {
             throw value.error("no payment waits for a bank", "give the load 'mix: clearing' or 'authorise: always'")
@@ -53,10 +53,11 @@ struct StepReader {
         if fault == .centralBank, scenario.windows == nil {
             throw value.error("nobody settles at the central bank", "add 'windows: 1s' to the scenario")
         }
-        if kind.needsGateways, scenario.gateways == nil {
+        if kind == .day, scenario.gateways == nil {
             throw value.error("nobody pays through a gateway", "add 'gateways: {count: 2}' to the scenario")
         }
-        if case .gateway(let number) = fault, let count = scenario.gateways?.count, number > count {
+        let count = scenario.gateways?.count ?? 1
+        if let number = fault.stoppedGateway, scenario.cluster != nil || scenario.gateways != nil, number > count {
             throw value.error("the scenario has no gateway \(number)", "its gateways are 1 to \(count)")
         }
         var step = Scenario.Step(number, begins, fault, seconds: try length(number, fault, value, block["for"]))
@@ -105,10 +106,13 @@ struct StepReader {
         scenario.steps.append(step)
     }
 
-    private func beginning(_ number: Int, _ block: YAMLBlock) throws(ConfigurationError) -> Scenario.Step.Beginning {
+    private func beginning(
+        _ number: Int, _ kind: Fault.Kind, _ block: YAMLBlock
+    ) throws(ConfigurationError) -> Scenario.Step.Beginning {
         if let at = block["at"], block["after"] == nil {
-            let seconds = try at.seconds("at")
-            guard seconds >= scenario.load.steady else {
+            let seconds = ["0s", "0ms"].contains(try at.text("at")) ? 0 : try at.seconds("at")
+            // The load does not pass a gateway, so such a fault leaves its baseline alone.
+            guard seconds >= scenario.load.steady || kind.isInsideGateway || scenario.load.isIdle else {
                 throw at.error(
                     "fault \(number) begins before the steady state of \(scenario.load.steady.timeText) is over",
                     "let it begin later, or give the load a shorter 'steady'")

@@ -32,6 +32,7 @@ extension SimScenario {
         case .disk(let target, .failWrite): return (.failWrite, try aim(target))
         case .disk(let target, .failSync): return (.failSync, try aim(target))
         case .slow(let links, let pace): return (.slow, try aim(links, milliseconds: Int64(pace.delayMilliseconds)))
+        case .reset(.clients(let target)): return (.pair, try aim(Fault.Links.clients(target)))
         case .reset(let links):
             // A connection has no single direction that could break.
             var both = try aim(links)
@@ -55,7 +56,7 @@ extension SimScenario {
         case .decommission(let target): return (.decommission, try aim(target))
         case .rebalance: return (.rebalance, try aim(.all))
         case .recover(let fromBackup): return (fromBackup ? .restore : .newEpoch, try aim(.all))
-        case .bank, .centralBank, .gateway, .day:
+        case .bank, .centralBank, .gateway, .pauseGateway, .insideGateways, .day:
             throw ConfigurationError(
                 file: file, problem: "a scenario cannot aim the fault '\(fault.kind.rawValue)' in the simulator",
                 remedy: "leave it out. Without --scenario, simulated banks and the central bank fail at random")
@@ -111,6 +112,7 @@ extension Fault {
         case .slow(_, let pace) where pace.delayMilliseconds == 0:
             "cannot be simulated, because simulated links carry any number of bytes a second"
         case .slow: "here the links are late, but carry any number of bytes a second"
+        case .reset(.clients): "here the clients are partitioned instead"
         case .reset: "here connections break once, and no new one opens until the fault is over"
         case .disk(_, .failWrite): "here the next write fails, and the node starts again after 0.2 s"
         case .disk(_, .failSync): "here the next sync fails, and the node starts again after 0.2 s"

@@ -1,23 +1,39 @@
-// A bank approves debits of up to CNY 1,000.00, and declines larger ones.
+// A bank approves payments of up to CNY 1,000.00, declines larger ones, and books its credits.
 //
-//     example-bank HOST:PORT ca.pem participant-17.pem participant-17.key [CURSOR]
+//     eval "$(suanpan cluster env)"; example-bank [CURSOR]
+//     suanpan chaos run integration -- example-bank
+import Foundation
 import SuanpanClient
 
-let arguments = CommandLine.arguments
+let environment = ProcessInfo.processInfo.environment
 let client = try await SuanpanClient.connect(
-    to: [arguments[1]], authority: arguments[2], certificate: arguments[3], key: arguments[4])
+    to: environment["SUANPAN_NODES"]!.components(separatedBy: ","), authority: environment["SUANPAN_CA"]!,
+    certificate: environment["SUANPAN_CERT"]!, key: environment["SUANPAN_KEY"]!)
 let bank = client.participants[0]
-let cursor = arguments.dropFirst(5).first.flatMap { FeedCursor($0) } ?? .start(of: client.topology)
+let journal = fopen(environment["SUANPAN_JOURNAL"] ?? "/dev/stdout", "a")!
+setlinebuf(journal)
 
-for try await batch in client.events(of: bank, filter: [.authorisations, .debits], from: cursor) {
+/// A transient error says nothing about a payment, so the same call is made again.
+func retrying<Value: Sendable>(_ call: @Sendable () async throws -> Value) async throws -> Value {
+    while true {
+        do {
+            return try await call()
+        } catch let error as ClientError where error.isTransient {
+            try await Task.sleep(for: .milliseconds(200))
+        }
+    }
+}
+
+let cursor = CommandLine.arguments.dropFirst().first.flatMap { FeedCursor($0) } ?? .start(of: client.topology)
+for try await batch in client.events(of: bank, filter: [.authorisations, .credits], from: cursor) {
     try await withThrowingDiscardingTaskGroup { responses in
         for request in batch.authorisationRequests(to: bank) {
             responses.addTask {
                 if request.amount <= 1_000_00 {
                     // A real bank holds the payer's funds first, and releases them unless the outcome is `accepted`.
-                    _ = try await client.approve(request)
+                    _ = try await retrying { try await client.approve(request) }
                 } else {
-                    try await client.decline(request, reason: .accountLimitExceeded)
+                    _ = try await retrying { try await client.decline(request, reason: .accountLimitExceeded) }
                 }
             }
         }
@@ -26,7 +42,7 @@ for try await batch in client.events(of: bank, filter: [.authorisations, .debits
     if let time = batch.lostAfter {
         print("reverse what shard \(batch.shard) has booked after ledger time \(time); cursor \(batch.cursor)")
     }
-    for event in batch.events where event.decision.outcome == .accepted {
-        print("booked \(event.payment.id), \(event.payment.amount) minor units; cursor \(batch.cursor)")
+    for event in batch.events where event.decision.outcome == .accepted && event.payment.creditor == bank {
+        fputs(#"{"booking": "\#(event.payment.id)", "note": "cursor \#(batch.cursor)"}\#n"#, journal)
     }
 }

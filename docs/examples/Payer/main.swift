@@ -1,28 +1,45 @@
-// Institution 1 debits CNY 52.00 at bank 17, with the bank's authorisation, and credits participant 2.
+// A bank pays orders of CNY 52.00, each once, whatever fails: so many, or until SIGTERM.
 //
-//     example-payer HOST:PORT ca.pem participant-1.pem participant-1.key
+//     suanpan cluster run -- example-payer 3
+//     suanpan chaos run integration -- example-payer
+import Foundation
 import SuanpanClient
 
-let arguments = CommandLine.arguments
+let environment = ProcessInfo.processInfo.environment
 let client = try await SuanpanClient.connect(
-    to: [arguments[1]], authority: arguments[2], certificate: arguments[3], key: arguments[4])
+    to: environment["SUANPAN_NODES"]!.components(separatedBy: ","), authority: environment["SUANPAN_CA"]!,
+    certificate: environment["SUANPAN_CERT"]!, key: environment["SUANPAN_KEY"]!)
+let bank = client.participants[0]
+let journal = fopen(environment["SUANPAN_JOURNAL"] ?? "/dev/stdout", "a")!
+setlinebuf(journal)
 
-// The id is the idempotency key. A real payer stores it first, to retry after a crash.
-let id = try await client.newID(debtor: ParticipantID(17), instructing: client.participants[0])
-let yuan = CurrencyCode(letters: "CNY")!.number
-var payment = Instruction(id: id, kind: .gatewayPayment, amount: 52_00, currency: yuan, creditor: ParticipantID(2))
-payment.requestAuthorisation()
-
-do {
-    let decision = try await client.pay(payment, within: .seconds(30))
-    if decision.outcome == .accepted {
-        print("\(id) is accepted in window \(decision.window)")
-    } else {
-        print("\(id) is rejected: \(Outcome.name(of: decision.outcomeCode))")
+/// A transient error says nothing about a payment, so the same call is made again.
+func retrying<Value: Sendable>(_ call: @Sendable () async throws -> Value) async throws -> Value {
+    while true {
+        do {
+            return try await call()
+        } catch let error as ClientError where error.isTransient {
+            try await Task.sleep(for: .milliseconds(200))
+        }
     }
-} catch .outcomeUnknown {
-    print("\(id) may be accepted: send the same payment again, or void it")
-} catch {
-    print("\(id) was not decided: \(error)")
+}
+
+// After SIGTERM, the open order is finished first.
+signal(SIGTERM, SIG_IGN)
+let stop = DispatchSource.makeSignalSource(signal: SIGTERM, queue: .main)
+stop.setEventHandler { stop.cancel() }
+stop.resume()
+
+let creditor = ParticipantID(UInt32(environment["SUANPAN_COUNTERPARTY"]!)!)
+let yuan = CurrencyCode(letters: "CNY")!.number
+for order in 1...(CommandLine.arguments.dropFirst().first.flatMap { Int($0) } ?? .max) {
+    if stop.isCancelled { break }
+    // The id is the idempotency key. A real payer stores it with the order, to retry after a crash.
+    let id = try await retrying { try await client.newID(debtor: bank, instructing: bank) }
+    fputs(#"{"order": \#(order), "id": "\#(id)"}\#n"#, journal)
+    let payment = Instruction(id: id, kind: .gatewayPayment, amount: 52_00, currency: yuan, creditor: creditor)
+    let decision = try await retrying { try await client.pay(payment) }
+    fputs(#"{"id": "\#(id)", "outcome": "\#(Outcome.name(of: decision.outcomeCode))"}\#n"#, journal)
+    try await Task.sleep(for: .milliseconds(100))
 }
 client.close()

@@ -37,7 +37,7 @@ struct DrawOptions: ParsableArguments {
         help: "About how long the load runs. Default: 60s.")
     var duration: DurationOption?
     @Option(
-        in: 1...1_000_000,
+        in: 0...1_000_000,
         help: "The offered load, in payments per second (TPS). Default: 5000, or what the scenario says.")
     var rate: Int?
 

@@ -21,7 +21,11 @@ struct ChaosRunCommand: AsyncParsableCommand {
             or if a shard does not recover. Service fails if 'expect' is missed. While a shard has its quorum, it also \
             fails with an outage over 5 s, a p99 over 5 s, or an availability under 99%.
 
-            Exit codes: 0 both valid, 1 either failed, 2 unknown (the audit was incomplete), 3 inconclusive (the \
+            After '--', name your own payer or bank. It runs through the faults as a new participant, and a third \
+            verdict compares its journal with the ledger: see docs/reference/journal.md. The scenario 'integration' \
+            is made for this, and also runs on the cluster in --dir.
+
+            Exit codes: 0 all valid, 1 any failed, 2 unknown (the audit was incomplete), 3 inconclusive (the \
             machine did not carry the baseline, or a written fault left no evidence), 130 interrupted.
 
             Example:
@@ -40,6 +44,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
     var out: String?
     @Flag(help: "Keep the cluster and the journal of all payments, even if the run is valid.") var keep = false
     @OptionGroup var output: EvaluationOutput
+    @Argument(parsing: .postTerminator, help: "Your program, and its arguments.") var program: [String] = []
 
     func run() async throws {
         if let out, !(FileStore.names(out) ?? []).isEmpty {
@@ -89,7 +94,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
     }
 
     private func chaosRun(_ scenario: Scenario, in directory: String?, log: @escaping Testbed.Log) throws -> ChaosRun {
-        var run = try ChaosRun(scenario, in: directory)
+        var run = try ChaosRun(scenario, program: program, in: directory)
         run.log = log
         run.ignoresTimes = unlimited
         // The data of many clusters would fill the disk. Only a failure is worth that.
@@ -110,6 +115,12 @@ struct ChaosRunCommand: AsyncParsableCommand {
         var scenario: Scenario
         if let builtIn = Scenario.builtIn.first(where: { $0.name == file }) {
             scenario = builtIn
+            // Such a scenario tests a program, so any cluster will do.
+            if builtIn.load.isIdle, location.dir != nil {
+                scenario.cluster = nil
+                scenario.subscribers = nil
+                scenario.windows = nil
+            }
         } else if let text = FileStore.read(file) {
             scenario = try ScenarioFile.read(text, file: file)
         } else {

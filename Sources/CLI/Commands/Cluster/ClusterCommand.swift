@@ -36,6 +36,7 @@ struct ClusterCommand: ParsableCommand {
                 subcommands: [
                     ClusterKill.self, ClusterPause.self, ClusterUnpause.self, ClusterPowerOff.self,
                     ClusterPartition.self, ClusterSlow.self, ClusterDisk.self, ClusterClock.self,
+                    ClusterLoseResponse.self, ClusterDelayResponse.self, ClusterRepeatEvents.self,
                     ClusterFaults.self, ClusterHeal.self,
                 ]),
         ])
@@ -71,6 +72,8 @@ struct TargetOptions: ParsableArguments {
     var target: String
 
     var workspace: Workspace { location.workspace }
+    /// The number in the target `gateway:1`.
+    var gateway: Int? { target.wholeMatch(of: /gateway:([0-9]+)/).flatMap { Int($0.1) } }
 
     /// - Parameter text: a target to read instead of the command's argument.
     func read(_ text: String? = nil) throws -> Target {
@@ -107,9 +110,7 @@ struct ClusterKill: AsyncParsableCommand {
         if let bank = options.target.wholeMatch(of: /bank:([0-9]+)/).flatMap({ UInt32($0.1) }) {
             return .bank(ParticipantID(bank))
         }
-        if let number = options.target.wholeMatch(of: /gateway:([0-9]+)/).flatMap({ Int($0.1) }) {
-            return .gateway(number)
-        }
+        if let number = options.gateway { return .gateway(number) }
         return .kill(try options.read())
     }
 }
@@ -118,13 +119,18 @@ struct ClusterPause: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pause", abstract: "Pause nodes (SIGSTOP), with their connections open.",
         discussion: """
+            The target 'gateway:1' pauses a gateway, until --for is over or 'cluster heal' ends the fault.
+
             Example:
               suanpan cluster pause 3 --for 2s
             """)
     @OptionGroup var options: TargetOptions
     @OptionGroup var duration: FaultOptions
 
-    func run() async throws { try await duration.inject(.pause(options.read()), in: options.workspace) }
+    func run() async throws {
+        let fault = try options.gateway.map(Fault.pauseGateway) ?? .pause(options.read())
+        try await duration.inject(fault, in: options.workspace)
+    }
 }
 
 struct ClusterUnpause: AsyncParsableCommand {

@@ -44,10 +44,11 @@ struct ClusterPartition: AsyncParsableCommand {
             let meant = try links.links()
             return reset ? .reset(meant) : .partition(meant)
         }
-        guard links.to == nil, !links.oneWay, !reset else {
-            throw Failure.usage("--clients goes without --to, --one-way and --reset")
+        guard links.to == nil, !links.oneWay else {
+            throw Failure.usage("--clients goes without --to and --one-way")
         }
-        return .partition(.clients(try links.options.read()))
+        let meant = Fault.Links.clients(try links.options.read())
+        return reset ? .reset(meant) : .partition(meant)
     }
 }
 

@@ -147,7 +147,7 @@ struct MapDrawing {
         let faults = snapshot.faults.faults(of: node.id)
         if faults.disk.stalls { return "stalled disk" }
         if !faults.disk.isClear { return "disk fault" }
-        if faults.areClientsPartitioned { return "no clients" }
+        if faults.shutsOutClients { return "no clients" }
         if faults.clockMilliseconds != 0 { return "clock skew" }
         if !node.notVoting.isEmpty { return "\(node.notVoting.count) not voting" }
         if node.lacksRuns != nil { return "lacks runs" }

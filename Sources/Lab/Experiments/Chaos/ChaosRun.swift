@@ -16,6 +16,7 @@ import SuanpanWorkspace
 /// RUN/scenario.yaml    the scenario, with the nodes that were hit
 /// RUN/report.html
 /// RUN/journal.jsonl    the journal of the load
+/// RUN/program.jsonl    the journal of the user's program
 /// RUN/cluster/         the cluster of the run, if it has one of its own
 /// ```
 package struct ChaosRun: Sendable {
@@ -28,9 +29,15 @@ package struct ChaosRun: Sendable {
     /// See `RunRecord.ignoresTimes`.
     package var ignoresTimes = false
     private let scenario: Scenario
+    private let program: [String]
 
-    /// - Parameter directory: with `nil`, time and name of the run make one.
-    package init(_ scenario: Scenario, in directory: String?) throws(Failure) {
+    /// - Parameters:
+    ///   - program: the user's program and its arguments; empty = none.
+    ///   - directory: with `nil`, time and name of the run make one.
+    package init(_ scenario: Scenario, program: [String] = [], in directory: String?) throws(Failure) {
+        try scenario.requirePayer(hasProgram: !program.isEmpty)
+        if !program.isEmpty { _ = try UserProgram(program) }
+        self.program = program
         self.scenario = scenario
         self.directory = directory ?? "chaos/\(Clocks.wall().stamp)-\(scenario.name)"
         guard (FileStore.names(self.directory) ?? []).isEmpty else {
@@ -57,13 +64,17 @@ package struct ChaosRun: Sendable {
         let testbed =
             scenario.cluster == nil
             ? try await Testbed.attach(to: existing) { log("    \($0)") }
-            : try await Testbed.start(for: scenario, in: own) { log("    \($0)") }
+            : try await Testbed.start(for: scenario, in: own, gateways: program.isEmpty ? 0 : 1) { log("    \($0)") }
         var experiment = Experiment(scenario, on: testbed)
         experiment.journal = journal
+        if !program.isEmpty {
+            let journal = "\(Workspace(path: directory).root)/program.jsonl"
+            experiment.program = ProgramRun.Settings(command: program, journal: journal) { log("    \($0)") }
+        }
         experiment.checksBooks = true
         experiment.progress = { log($0.text) }
         do {
-            log(LoadInterval.heading)
+            if !scenario.load.isIdle { log(LoadInterval.heading) }
             var record = try await experiment.run()
             record.ignoresTimes = ignoresTimes
             let verdict = try write(&record, flag: testbed.isOwn ? "" : existing.dirOption)
@@ -79,7 +90,7 @@ package struct ChaosRun: Sendable {
 
     private func write(_ record: inout RunRecord, flag: String) throws -> Verdict {
         let file = "\(directory)/scenario.yaml"
-        record.command = "suanpan chaos run \(file.shellWord)\(flag)"
+        record.command = "suanpan chaos run \(file.shellWord)\(flag)\(record.program?.commandSuffix ?? "")"
         let evaluation = Evaluation(record)
         try FileStore.replace("\(directory)/run.json", with: JSON.text(RunFile(runs: [record])))
         try FileStore.replace(file, with: record.scenario.yaml)

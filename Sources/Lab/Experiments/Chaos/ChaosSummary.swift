@@ -5,12 +5,13 @@ import SuanpanText
 /// What many runs have shown together: the result of `suanpan chaos run --count`.
 package struct ChaosSummary: Sendable {
     package struct Run: Encodable, Sendable {
-        private enum CodingKeys: CodingKey { case seed, verdict, safety, service, availability, reasons, directory }
+        private enum CodingKeys: CodingKey { case seed, verdict, safety, service, program, availability, reasons, directory }
 
         /// `nil` = the schedule was not drawn.
         package let seed: UInt64?
         package let verdict: Verdict
         let safety, service: Verdict
+        let program: Verdict?
         /// The share of the offered payments that were served, from 0 to 1.
         let availability: Double?
         /// Why the run is not valid, and remarks.
@@ -31,6 +32,7 @@ package struct ChaosSummary: Sendable {
         runs.append(
             Run(
                 seed: seed, verdict: evaluation.verdict, safety: evaluation.safety, service: evaluation.service,
+                program: evaluation.program,
                 availability: evaluation.run.load.availability.share, reasons: evaluation.reasons,
                 directory: directory, name: seed.map { "seed \($0)" } ?? "run \(runs.count + 1)", rows: evaluation.rows)
         )

@@ -25,7 +25,7 @@ extension Evaluation {
             shardOutages = Dictionary(grouping: outages.filter(fault.owns), by: \.shard).sorted { $0.key < $1.key }
                 .compactMap { $0.value.max { $0.milliseconds < $1.milliseconds } }
             func recover(from moment: Double?) -> SteadyState.Recovery? {
-                fault.failure == nil ? moment.map(steady.recovery) : nil
+                fault.failure == nil && steady.hasLoad ? moment.map(steady.recovery) : nil
             }
             let recovery = recover(from: fault.begin)
             let recoveryAfterHealing = recover(from: fault.end)
@@ -40,6 +40,8 @@ extension Evaluation {
             late = lateTenths.reduce(0) { $0 + steady.late(in: $1) }
         }
 
+        /// Whether the fault was injected under a load.
+        var isMeasured: Bool { recovery != nil }
         /// The number of the step in the scenario.
         package var number: Int { fault.number }
         package var kind: Fault.Kind { fault.kind }

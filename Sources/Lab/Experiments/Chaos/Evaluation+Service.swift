@@ -21,6 +21,7 @@ extension Evaluation {
         var findings: [Finding] {
             // An interrupted run has had no time to recover.
             if run.interrupted { return [Finding(.unknown, "the run was interrupted")] }
+            if run.scenario.load.isIdle { return Finding.merged(doubts) }
             let times = run.ignoresTimes ? [] : rows.flatMap(missedLimits) + longOutages + highLatency
             let missed = Finding.merged(
                 lowAvailability + collapse + times + run.serviceFailures.map { Finding(.failed, $0) })
@@ -123,7 +124,12 @@ extension Evaluation {
         private var doubts: [Finding] {
             // Whoever writes a fault expects it to reach its target. A drawn one may find its target gone.
             let verdict = run.seed == nil ? Verdict.inconclusive : .valid
-            let faults = rows.filter(\.lacksEvidence).map { Finding(verdict, "left no evidence", fault: $0.number) }
+            let faults = rows.filter(\.lacksEvidence).map { row in
+                // A payer reads no events, a bank sends no payments, and either may end in the middle of a fault.
+                run.program != nil && (row.kind.isInsideGateway || run.scenario.load.isIdle)
+                    ? Finding(.valid, "did not reach the program", fault: row.number)
+                    : Finding(verdict, "left no evidence", fault: row.number)
+            }
             let text = "the load generator was the bottleneck. Try a rate of \(run.lowerRate.grouped) TPS"
             return faults + (run.load.generatorLimited ? [Finding(.inconclusive, text)] : [])
         }

@@ -13,6 +13,7 @@ extension Evaluation {
             let seconds: Double?
         }
 
+        let hasLoad: Bool
         private let tenths: [LoadInterval]
         /// The indices of the tenths with which a steady second begins.
         private let begins: [Int]
@@ -20,6 +21,7 @@ extension Evaluation {
         init(_ run: RunRecord) {
             let tenths = run.tenths
             self.tenths = tenths
+            hasLoad = !run.scenario.load.isIdle
             // The 95% of a steady second do not show every outage: one of 24 shards has less than 5% of the payments.
             let outages = run.outages.filter { $0.milliseconds > run.lateLimitMs }
             begins = tenths.indices.filter { first in

@@ -7,6 +7,7 @@ extension Evaluation {
     /// One row for each fault. A long name takes several lines, and below it stands what else matters.
     var faultTable: String {
         guard !rows.isEmpty else { return "no faults\n" }
+        guard !run.scenario.load.isIdle else { return evidenceTable }
         let headings = [
             ["", "", "stopped", "median", "longest", "recovery", "late"],
             ["#", "fault", "shards", "outage", "outage", "time", "payments"],
@@ -25,12 +26,23 @@ extension Evaluation {
                 }
             })
     }
+
+    /// Without a load, nothing measures what a fault has cost.
+    private var evidenceTable: String {
+        let cells = rows.flatMap { row -> [[String]] in
+            let names = Self.lines(row.text, width: 39)
+            let evidence = (row.fault.evidence.first ?? "-").shortened(to: 25)
+            return [["\(row.number)", "\(Int(row.fault.begin)) s", names[0], evidence]]
+                + names.dropFirst().map { ["", "", $0, ""] }
+        }
+        return Table(rows: [["#", "at", "fault", "evidence"]] + cells, right: [0, 1]).text
+    }
 }
 
 extension Evaluation.Row {
     /// Shards with an outage, median and longest outage, recovery time, and late payments.
     var cells: [String] {
-        guard fault.failure == nil else { return ["-", "-", "-", "-", "-"] }
+        guard isMeasured else { return ["-", "-", "-", "-", "-"] }
         let outages = [figures.median, figures.longest].map { $0.map(Readable.milliseconds) ?? "-" }
         return ["\(figures.values.count)"] + outages + [Readable.seconds(recoveryTime ?? .infinity), late.grouped]
     }

@@ -21,6 +21,8 @@ extension Evaluation {
         facts.append([
             "", "waits under \(Readable.milliseconds(run.outageResolution * 1_000)) may be usual here, and left out",
         ])
+        // All of the above are figures of the load.
+        if run.scenario.load.isIdle { facts = [] }
         facts += zip(["gateways", ""], run.gateways?.lines ?? []).map { [$0, $1] }
         let parts = BookCheck.Part.allCases.map { (name: $0.rawValue, count: run.mainPath.counts[$0] ?? 0) }
         let lists = [
@@ -33,14 +35,20 @@ extension Evaluation {
             facts.append(["", "the cluster did not recover, which the scenario allows: \(lastingOutage)"])
         }
         facts += [["service", service.rawValue]] + (serviceFindings.map(\.sentence) + unjudged).map { ["", $0] }
-        if verdict != .valid { facts.append(["rerun", repetition(of: directory) + flag]) }
+        if let program, let ofProgram {
+            facts += [["program", program.rawValue]] + ofProgram.findings.map { ["", $0.sentence] }
+            facts.append(["journal", "\(directory)/program.jsonl".shellWord])
+        }
+        if verdict != .valid {
+            facts.append(["rerun", repetition(of: directory) + flag + (run.program?.commandSuffix ?? "")])
+        }
         facts += [
             ["report", "\(directory)/report.html".shellWord],
             ["evaluate", "suanpan chaos check \(directory.shellWord)"],
         ]
         // A command stays in one line, so that it can be pasted.
         facts = facts.flatMap { fact -> [[String]] in
-            guard !["rerun", "report", "evaluate"].contains(fact[0]) else { return [fact] }
+            guard !["journal", "rerun", "report", "evaluate"].contains(fact[0]) else { return [fact] }
             return fact[1].split(separator: " ").map(String.init).wrapped(indent: "  ", columns: 66).enumerated().map {
                 [$0 == 0 ? fact[0] : "", $1]
             }
@@ -62,7 +70,7 @@ extension Evaluation {
         if let seed = run.seed, !run.name.hasPrefix("seed-\(seed)-") { parts.append("seed \(seed)") }
         let before = first.count == last.count ? "" : "\(first.count) to "
         parts.append("\(before)\(last.count.counted("node"))\(spread), \(run.shards.counted("shard"))")
-        parts.append("\(run.rate.grouped) TPS for \(seconds) s")
+        parts.append(run.scenario.load.isIdle ? "\(seconds) s" : "\(run.rate.grouped) TPS for \(seconds) s")
         return parts.joined(separator: " · ")
     }
 
@@ -86,6 +94,7 @@ extension Evaluation {
 
     /// What the verdict on the service leaves out.
     var unjudged: [String] {
+        if run.scenario.load.isIdle { return ["without a load, no time and no availability is judged"] }
         let shards = Set(run.withoutQuorum.map(\.of)).sorted()
         var texts = run.ignoresTimes ? ["no time is judged, because of --unlimited"] : []
         if run.isMeantToOverload {
@@ -128,8 +137,9 @@ extension Evaluation {
     /// The command that runs the same again, but without the faults that tested nothing, and at a rate that the
     /// machine carries.
     private func repetition(of directory: String) -> String {
-        // If the run was interrupted, some faults had no time to take effect. So keep them all.
-        let useless = run.interrupted ? [] : rows.filter { !$0.isInjected }.map { "\($0.number)" }
+        // If the run was interrupted, some faults had no time to take effect. So keep them all. A
+        // program may meet other faults once it is mended.
+        let useless = run.interrupted || run.program != nil ? [] : rows.filter { !$0.isInjected }.map { "\($0.number)" }
         // A run without any fault would test nothing either.
         let isSome = !useless.isEmpty && useless.count < rows.count
         let isTooFast = service == .inconclusive && (run.load.generatorLimited || run.baselineFlaw != nil)

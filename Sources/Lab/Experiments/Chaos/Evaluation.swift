@@ -3,7 +3,7 @@ import SuanpanWorkload
 /// What a run has shown. It follows from the `RunRecord` alone, so a kept run can be evaluated again.
 ///
 /// ```
-/// RunRecord ──▶ rows: what each fault did ──▶ findings on safety and on service ──▶ two verdicts, and the worse one
+/// RunRecord ──▶ rows: what each fault did ──▶ findings on safety, service and program ──▶ verdicts, and the worst
 /// ```
 package struct Evaluation: Sendable {
     /// One row for each fault, in the order of `RunRecord.faults`.
@@ -13,6 +13,8 @@ package struct Evaluation: Sendable {
     /// The worst first.
     let safetyFindings: [Finding]
     let serviceFindings: [Finding]
+    /// `nil` = the run had no program.
+    let ofProgram: Program?
 
     package init(_ run: RunRecord) {
         let steady = SteadyState(run)
@@ -21,16 +23,19 @@ package struct Evaluation: Sendable {
         self.rows = rows
         safetyFindings = Safety.findings(run, rows)
         serviceFindings = Service(run: run, rows: rows, steady: steady).findings
+        ofProgram = run.program.map { Program($0, in: run) }
     }
 
     /// Whether the money is right, and the cluster was healthy again in the end.
     package var safety: Verdict { safetyFindings.first?.verdict ?? .valid }
     /// Whether the payers were served meanwhile.
     package var service: Verdict { serviceFindings.first?.verdict ?? .valid }
-    package var verdict: Verdict { .worst(of: [safety, service]) }
+    /// Whether the user's program has kept its books right; `nil` = the run had none.
+    package var program: Verdict? { ofProgram.map { $0.findings.first?.verdict ?? .valid } }
+    package var verdict: Verdict { .worst(of: [safety, service, program ?? .valid]) }
     /// `safety valid, service failed`
-    package var verdicts: String { "safety \(safety.rawValue), service \(service.rawValue)" }
-    var findings: [Finding] { Finding.merged(safetyFindings + serviceFindings) }
+    package var verdicts: String { "safety \(safety.rawValue), service \(service.rawValue)" + (program.map { ", program \($0.rawValue)" } ?? "") }
+    var findings: [Finding] { Finding.merged(safetyFindings + serviceFindings + (ofProgram?.findings ?? [])) }
     /// Why the run is not valid, the worst first, and remarks. Each is one line.
     package var reasons: [String] { findings.map(\.sentence) }
     /// The longest outage of any shard during the run, whether or not it belongs to a fault.
@@ -50,6 +55,9 @@ extension Evaluation {
         }
 
         let verdict, safety, service: Verdict
+        let program: Verdict?
+        /// The cases of each mistake that was looked for in the program.
+        let mistakes: [String: [String]]?
         /// The share of the offered payments that were served, from 0 to 1.
         let availability: Double?
         let unserved: [Availability.Cause: UInt64]
@@ -71,8 +79,10 @@ extension Evaluation {
                 recoverySeconds: row.recoveryTime, recoveryAfterHealingSeconds: row.recoveryTimeAfterHealing,
                 late: row.late)
         }
+        let mistakes = ofProgram.map { Dictionary(uniqueKeysWithValues: $0.cases.map { ("\($0.key)", $0.value) }) }
         return Result(
-            verdict: verdict, safety: safety, service: service, availability: run.load.availability.share,
+            verdict: verdict, safety: safety, service: service, program: program, mistakes: mistakes,
+            availability: run.load.availability.share,
             unserved: run.load.availability.unserved, p99Ms: run.load.p99WaitMs,
             longestOutageMs: (longestOutage?.seconds ?? 0) * 1_000, reasons: reasons, directory: directory,
             seed: run.seed, sent: run.load.sent,

@@ -1,7 +1,8 @@
 import SuanpanReports
 
 /// Results as JUnit XML, which CI systems read. A run is a test suite, with a test case for each fault, one for safety
-/// and one for service. CI systems follow a test by its name, so no name says which node a fault has hit.
+/// and one for service. A user's program has one, and one for each mistake. CI systems follow a test by its name,
+/// so no name says which node a fault has hit.
 package struct JUnit: Sendable {
     private typealias Finding = Evaluation.Finding
 
@@ -18,8 +19,13 @@ package struct JUnit: Sendable {
         let faults = evaluation.rows.map { row in
             ("fault \(row.number): \(row.kind.rawValue)", evaluation.findings.filter { $0.faults.contains(row.number) })
         }
-        let verdicts = [("safety", evaluation.safetyFindings), ("service", evaluation.serviceFindings)]
-        add(faults + verdicts.map { ($0, $1.filter { $0.verdict != .valid }) }, named: name)
+        var verdicts = [("safety", evaluation.safetyFindings), ("service", evaluation.serviceFindings)]
+        if let program = evaluation.ofProgram {
+            verdicts += program.checked.map { ("program: \($0.rawValue)", program.findings(of: $0)) }
+            verdicts.append(("program", program.findings))
+        }
+        let remarks = evaluation.ofProgram?.remarks.map(\.sentence) ?? []
+        add(faults + verdicts.map { ($0, $1.filter { $0.verdict != .valid }) }, named: name, remarks: remarks)
     }
 
     /// Adds a run that has ended with an error, and has measured nothing.
@@ -27,7 +33,7 @@ package struct JUnit: Sendable {
         add(["safety", "service"].map { ($0, [Finding(.unknown, "\(error)")]) }, named: name)
     }
 
-    private mutating func add(_ cases: [(name: String, findings: [Finding])], named name: String) {
+    private mutating func add(_ cases: [(name: String, findings: [Finding])], named name: String, remarks: [String] = []) {
         let tags = cases.map { $0.findings.first.map(Self.tag) }
         let counts = [("failures", "failure"), ("errors", "error"), ("skipped", "skipped")].map { name, tag -> Markup in
             " \(name)=\"\(tags.count { $0 == tag })\""
@@ -38,7 +44,8 @@ package struct JUnit: Sendable {
             let message = one.findings.map(\.sentence).joined(separator: "; ")
             return "\(begin)><\(tag) message=\"\(message)\"/></testcase>\n"
         }
-        suites.append("<testsuite name=\"\(name)\" tests=\"\(cases.count)\"\(counts)>\n\(lines)</testsuite>\n")
+        let output: Markup = remarks.isEmpty ? "" : "  <system-out>\(remarks.joined(separator: "\n"))</system-out>\n"
+        suites.append("<testsuite name=\"\(name)\" tests=\"\(cases.count)\"\(counts)>\n\(lines)\(output)</testsuite>\n")
     }
 
     /// What its worst finding makes of a test case.

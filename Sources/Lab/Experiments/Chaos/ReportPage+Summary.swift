@@ -13,12 +13,15 @@ extension ReportPage {
         }
         let safe = evaluation.safety == .valid ? ["no payment was \(harm)\(recovery)"] : []
         let served = run.load.availability.causes.map { "not served: \($0)" } ?? "every payment was served"
-        let lead = [
+        var lead = [
             line("Safety", evaluation.safety, safe + evaluation.safetyFindings.map(\.sentence)),
             line(
                 "Service", evaluation.service,
-                evaluation.serviceFindings.map(\.sentence) + [served] + evaluation.unjudged),
+                evaluation.serviceFindings.map(\.sentence) + (run.scenario.load.isIdle ? [] : [served]) + evaluation.unjudged),
         ]
+        if let verdict = evaluation.program, let program = evaluation.ofProgram {
+            lead.append(line("Program", verdict, program.findings.map(\.sentence)))
+        }
         let about: Markup = run.scenario.about.isEmpty ? "" : "<p class='soft'>\(run.scenario.about)</p>\n"
         let numbers: [Markup] = figures(run, evaluation).map { "<div><b>\($0.value)</b>\($0.name)</div>\n" }
         let setting = [evaluation.title, WallTime(milliseconds: run.started).minute, run.conditions["machine"]]
@@ -32,7 +35,20 @@ extension ReportPage {
             """
     }
 
+    /// The mistakes that were looked for in the user's program, with the first cases of each.
+    static func program(_ evaluation: Evaluation) -> Markup {
+        guard let program = evaluation.ofProgram else { return "" }
+        let rows = program.checked.map { mistake -> [Markup] in
+            let cases = program.cases[mistake] ?? []
+            let found = cases.isEmpty ? Mark.good.around("none") : Mark.bad.around(cases.count.grouped)
+            let first = Page.paragraphs(cases.prefix(10).map { $0.shortened(to: 500) })
+            return ["\(mistake.rawValue)", found, "\(first)"]
+        }
+        return "<h2>Your program</h2>\n\(Page.table(["mistake", "found", "the first cases"], rows))"
+    }
+
     private static func figures(_ run: RunRecord, _ evaluation: Evaluation) -> [(value: String, name: String)] {
+        guard !run.scenario.load.isIdle else { return [] }
         let late = run.tenths.reduce(0) { $0 + $1.overdue }
         let longest = evaluation.longestOutage?.milliseconds
         return [

@@ -33,6 +33,7 @@ extension ReportPage {
 
     /// Throughput, latency, and the states of the nodes.
     static func charts(_ run: RunRecord, _ frame: Frame, _ axis: Axis) -> [Markup] {
+        guard !run.scenario.load.isIdle else { return [nodes(run, axis)] }
         /// One value for each tenth of a second, in the middle of it.
         func series(_ name: String, _ look: Series.Look, _ value: (LoadInterval) -> Double?) -> Series {
             Series(name, look, run.tenths.map { Series.Point($0.end - 0.05, value($0)) })

@@ -1,3 +1,4 @@
+import ServiceLifecycle
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
@@ -59,6 +60,8 @@ package struct Experiment: Sendable {
     package var isOver: (@Sendable (RunRecord) -> Bool)?
     /// The run waits for this, so it should be quick. An error ends the run.
     package var progress: @Sendable (Progress) async throws -> Void = { _ in }
+    /// The user's program, which runs beside the load.
+    var program: ProgramRun.Settings?
 
     package init(_ scenario: Scenario, on testbed: Testbed) {
         self.scenario = scenario
@@ -71,12 +74,14 @@ package struct Experiment: Sendable {
     package func run() async throws -> RunRecord {
         precondition(scenario.load.percent == nil, "a rate in percent needs `Scenario.withMeasuredRate` first")
         try await check()
-        let parties = try Parties(scenario, testbed, keepsBooks: checksBooks && testbed.isOwn)
+        let parties = try Parties(scenario, testbed, program: program, keepsBooks: checksBooks && testbed.isOwn)
         var record: RunRecord
         let books: GatewayBooks?
         do {
             try await parties.start()
             record = try await Run(self, parties).measure()
+            record.program = try await parties.program?.finish(after: record)
+            if record.program != nil, Task.isShuttingDownGracefully { record.interrupted = true }
             books = try await parties.gatewayBooks(after: record)
             record.repeats = try await parties.repeats(after: record)
             record.books = try await parties.closeBooks(after: record)
@@ -103,7 +108,11 @@ package struct Experiment: Sendable {
     /// Throws an error if the scenario needs what a cluster that runs already does not have.
     private func check() async throws {
         let workspace = testbed.workspace
+        try scenario.requirePayer(hasProgram: program != nil)
         guard !testbed.isOwn else { return }
+        guard program == nil || !testbed.isElsewhere else {
+            throw Failure.configuration("a program can be tested only on a cluster of this machine: leave out --dir")
+        }
         guard scenario.banks != .instant, scenario.windows == nil, scenario.gateways == nil else {
             throw Failure.configuration(
                 "'banks: instant', 'windows' and 'gateways' would change the cluster in \(workspace.root) for good: "
@@ -115,7 +124,8 @@ package struct Experiment: Sendable {
                     + "scenario a 'cluster' of its own")
         }
         if testbed.isElsewhere { return try await checkElsewhere() }
-        let steps = scenario.steps.filter(\.fault.kind.isInsideNode).map { "\($0.number)" }
+        let steps = scenario.steps.filter { $0.fault.kind.isInsideNode || $0.fault.kind.isInsideGateway }
+            .map { "\($0.number)" }
         guard !steps.isEmpty, try !workspace.state().allowFaults else { return }
         throw Failure.configuration(
             "the nodes in \(workspace.root) allow no network, disk or clock faults: 'suanpan cluster restart all "
@@ -135,5 +145,20 @@ package struct Experiment: Sendable {
         guard scenario.steps.contains(where: { $0.fault.kind.isInsideNode || $0.fault.kind == .kill }) else { return }
         let closed = try await testbed.status().nodes.filter { $0.accepted != nil && $0.faults == nil }
         if !closed.isEmpty { throw Failure.faultsDisabled(on: closed.map(\.id)) }
+    }
+}
+
+extension Scenario {
+    /// Throws an error if nobody would make the payments that the scenario needs.
+    func requirePayer(hasProgram: Bool) throws(Failure) {
+        guard load.isIdle else { return }
+        guard hasProgram else {
+            throw .usage(
+                "'\(name)' has a rate of 0, so only your program would pay: name it, as in 'suanpan chaos run "
+                    + "integration -- ./payer'")
+        }
+        guard load.payments == nil, load.from == nil else {
+            throw .usage("a load with a rate of 0 has no 'payments' and no 'from': leave them out")
+        }
     }
 }

@@ -15,6 +15,7 @@ final class Parties {
     let feeds = FeedMeter()
     /// `nil` if the scenario has no gateways.
     let gateways: GatewayLoad?
+    let program: ProgramRun?
     private let scenario: Scenario
     private let testbed: Testbed
     private let bookkeeper: Bookkeeper?
@@ -24,7 +25,8 @@ final class Parties {
     private var scheduled: RunClock?
     private var stored: StoredPayments?
 
-    init(_ scenario: Scenario, _ testbed: Testbed, keepsBooks: Bool) throws {
+    init(_ scenario: Scenario, _ testbed: Testbed, program: ProgramRun.Settings?, keepsBooks: Bool) throws {
+        self.program = try program.map { try ProgramRun($0, in: testbed.workspace) }
         self.scenario = scenario
         self.testbed = testbed
         bookkeeper = keepsBooks ? try Bookkeeper(testbed) : nil
@@ -51,6 +53,7 @@ final class Parties {
             try await start(Child(name: "settle", arguments: ["settle", "--follow"]))
         }
         if let rate = scenario.gateways?.rate { try await gateways?.start(rate: rate) }
+        try await program?.prepare()
         // The bureaus must know the banks of the gateways too.
         if let subscribers = scenario.subscribers { try await start(subscribers) }
         guard let count = scenario.load.stored else { return }
@@ -136,6 +139,7 @@ final class Parties {
     }
 
     func stop() async {
+        await program?.stop()
         await gateways?.stop()
         streams = []
         for client in clients { client.close() }

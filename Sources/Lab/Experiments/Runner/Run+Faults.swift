@@ -6,11 +6,12 @@ import SuanpanFaults
 import SuanpanGrowth
 import SuanpanSupervisor
 import SuanpanText
+import SuanpanWorkspace
 
 /// The life cycle of a fault: it begins, it ends, and it is over when what it has broken has caught up.
 extension Run {
     func begin(_ step: Scenario.Step) async throws {
-        endBaseline()
+        if !step.fault.kind.isInsideGateway { endBaseline() }
         // The newest sample may be older than the newest leader.
         let status = try await testbed.workspace.survey()
         // This fault may end a process, and with it the counters that show an earlier fault.
@@ -84,6 +85,7 @@ extension Run {
     func watch(_ position: Int, _ sample: ClusterSampler.Sample) async throws {
         let fault = faults[position].record
         let active = faults[position].active
+        if let inside = active.insideGateways, try await isAtWork(inside, position) { return }
         let isRestart = fault.kind == .restart
         if isRestart, fault.end == nil, try await !supervisor.faults().contains(where: { $0.number == active.number }) {
             return noteEnd(position)
@@ -104,6 +106,21 @@ extension Run {
         faults[position].record.caughtUp = sample.time
         timeline.finish(fault.number, at: clock.now)
         try await experiment.progress(.over(faults[position].record))
+    }
+
+    /// Whether a fault inside the gateways lasts, or still holds a response. Ends it when its count is used up.
+    private func isAtWork(_ inside: GatewayFault, _ position: Int) async throws -> Bool {
+        let files = testbed.workspace.gatewayFaults
+        let number = faults[position].active.number
+        guard let ended = faults[position].record.end else {
+            if files.hitCount(of: number) >= inside.count ?? .max { try await end(faults[position].record.number) }
+            return true
+        }
+        let hits = files.hits(of: inside, number: number)
+        faults[position].record.payments = hits
+        faults[position].record.evidence = hits.isEmpty ? [] : [inside.text(count: hits.count)]
+        // A gateway that is killed notes no release.
+        return clock.now < ended + inside.delay && files.releaseCount(of: number) < hits.count
     }
 
     private func isBack(_ fault: InjectedFault, _ status: ClusterStatus) async throws -> Bool {

@@ -33,7 +33,7 @@ extension Run {
             faults[position].collectAfter(sampler.last.status, children)
         }
         let known = record.faults.map(\.number) + faults.map(\.record.number) + changes.map(\.record.number)
-        record.faults += record.scenario.steps.filter { !known.contains($0.number) }
+        record.faults += record.scenario.steps.filter { !known.contains($0.number) && !skipped.contains($0.number) }
             .map { missed($0, "the run was over before it began") }
 
         var run = recordSoFar

@@ -38,6 +38,8 @@ final class Run {
     var timeline: RunTimeline
     var faults: [InjectedFault] = []
     var changes: [RunningChange] = []
+    /// The steps that were left out, because nobody paid any more.
+    var skipped: [Int] = []
     /// How often a step could not begin, because a shard had no leader.
     var tries: [Int: Int] = [:]
     /// When each shard had `noQuorum`.
@@ -69,13 +71,8 @@ final class Run {
             shards: testbed.topology.shardCount)
         meter = RunMeter(testbed)
         sampler = ClusterSampler(try await testbed.status())
-        let plan = scenario.load.plan(isOpen: experiment.heals && !scenario.steps.isEmpty)
-        var configuration = try await testbed.workspace.loadConfiguration(plan: plan, asBureau: true)
-        scenario.load.configure(&configuration)
-        configuration.journalPath = experiment.journal
-        configuration.apart = parties.failingBanks.first
-        experiment.configure(&configuration)
-        let load = RunLoad(configuration, isWarm: experiment.isWarm)
+        if parties.program != nil { timeline.origin = .infinity }
+        let load = try await Self.startLoad(experiment, parties)
         self.load = load
         if let limit = experiment.lateLimitMs { load.setLateLimit(milliseconds: limit) }
         do {
@@ -86,6 +83,23 @@ final class Run {
         }
         if scenario.changesNodes { load.setSection(.baseline) }
         for node in nodes where !scenario.steps.isEmpty { await followLog(of: node.id) }
+    }
+
+    private static func startLoad(_ experiment: Experiment, _ parties: Parties) async throws -> RunLoad {
+        let scenario = experiment.scenario
+        let testbed = experiment.testbed
+        guard !scenario.load.isIdle else {
+            // The audit needs a journal.
+            if let journal = experiment.journal { try FileStore.replace(journal, with: "") }
+            return RunLoad()
+        }
+        let plan = scenario.load.plan(isOpen: experiment.heals && !scenario.steps.isEmpty)
+        var configuration = try await testbed.workspace.loadConfiguration(plan: plan, asBureau: true)
+        scenario.load.configure(&configuration)
+        configuration.journalPath = experiment.journal
+        configuration.apart = parties.failingBanks.first
+        experiment.configure(&configuration)
+        return RunLoad(configuration, isWarm: experiment.isWarm)
     }
 
     /// From now on, the run gets what the node logs.
@@ -131,6 +145,7 @@ final class Run {
             case .end: timeline.end(due.step.number)
             }
         }
+        await watchProgram()
         try await watchNodes()
         try await reportSeconds()
         if let isOver = experiment.isOver, load.tenths.count > seenTenths {
@@ -143,7 +158,16 @@ final class Run {
         } else if wanted.seconds == nil, wanted.payments == nil {
             return experiment.isOver == nil && hasBaseline
         }
-        return clock.now >= wanted.seconds ?? 0 && load.accepted >= wanted.payments ?? 0
+        return clock.now - timeline.origin >= wanted.seconds ?? 0 && load.accepted >= wanted.payments ?? 0
+    }
+
+    /// Starts the user's program when the faults at 0 are in place. The other faults wait for its first sign of life.
+    private func watchProgram() async {
+        guard let program = parties.program else { return }
+        await program.start(clock)
+        let state = await program.state
+        if timeline.origin == .infinity, state != .starting { timeline.origin = clock.now }
+        if state == .gone, scenario.load.isIdle { skipped += timeline.cutShort() }
     }
 
     /// Ends the baseline. From now on, a payment is late if it exceeds the experiment's limit: by default twice the
@@ -166,6 +190,7 @@ final class Run {
             let status = sampler.last.status
             let bytes = status.nodes.compactMap { $0.pid.flatMap(ProcessUse.of)?.residentBytes }.reduce(0, +)
             record.memory.append(.init(accepted: load.accepted, residentBytes: bytes))
+            if scenario.load.isIdle { continue }
             try await experiment.progress(.second(LoadInterval(joining: tenths, number: reportedSeconds), status))
         }
     }
@@ -207,6 +232,7 @@ final class Run {
             if seconds > Self.timeout { noteOutage(silent) }
             return false
         }
+        if scenario.load.isIdle { return true }
         // A busy machine may never regain the steady state. But before a limit is missed, its time must have passed.
         let longestLimit = scenario.limits.values.compactMap(\.recovery).max() ?? 0
         let second = load.tenths.suffix(10).filter { $0.end - $0.seconds >= state.begin }

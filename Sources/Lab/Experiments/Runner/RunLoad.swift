@@ -88,6 +88,24 @@ struct RunLoad {
         }
     }
 
+    /// A load with a rate of 0. It only keeps the time, in empty tenths.
+    init() {
+        let clock = RunClock()
+        let shared = shared
+        shared.state.withLock { $0.clock = clock }
+        excuses = Excuses()
+        task = Task {
+            var tenth = LoadInterval()
+            while !shared.isStopped.load(ordering: .relaxed), !Task.isCancelled {
+                try? await Task.sleep(for: .milliseconds(100))
+                tenth.seconds = clock.now - tenth.end
+                tenth.end += tenth.seconds
+                shared.state.withLock { [tenth] in $0.tenths.append(tenth) }
+            }
+            return LoadResult()
+        }
+    }
+
     /// Waits until the warm-up is over.
     func awaitStart() async throws -> RunClock {
         let clock = try await poll(every: .milliseconds(5), for: .seconds(Scenario.Load.endless)) { () -> RunClock? in

@@ -38,6 +38,8 @@ package struct RunRecord: Codable, Sendable {
         package var failure: String?
         /// What shows that the fault was there: `node 3: process gone`, `1204 bytes delayed` …
         package var evidence: [String] = []
+        /// For a fault inside the gateways: the ledger's ids of the payments whose responses or events it has hit.
+        package var payments: [String]?
 
         package init(
             number: Int, kind: SuanpanFaults.Fault.Kind, text: String, mechanism: String, nodes: [NodeID], begin: Double
@@ -197,6 +199,7 @@ package struct RunRecord: Codable, Sendable {
     package var feeds: FeedFigures?
     package var windows: Windows?
     package var gateways: GatewayCheck?
+    package var program: ProgramRecord?
     package var books: BookCheck?
     package var repeats: Repeats?
     package var before: Before?

@@ -21,6 +21,8 @@ package struct RunTimeline: Sendable {
         case over(at: Double)
     }
 
+    /// The time from which the steps count. While it is infinite, only the steps at 0 begin, and none ends.
+    package var origin = 0.0
     private let steps: [Scenario.Step]
     private var states: [State]
 
@@ -44,7 +46,7 @@ package struct RunTimeline: Sendable {
                 return beginning(of: step).map { Due(action: .begin, step: step, time: max($0, earliest)) }
             case .lasts(let since):
                 return step.fault.kind.endsByItself
-                    ? nil : Due(action: .end, step: step, time: since + max(0, step.seconds))
+                    ? nil : Due(action: .end, step: step, time: max(since, origin) + max(0, step.seconds))
             case .ended, .over: return nil
             }
         }
@@ -54,7 +56,7 @@ package struct RunTimeline: Sendable {
     /// When a step begins; `nil` = not known yet.
     private func beginning(of step: Scenario.Step) -> Double? {
         switch step.begins {
-        case .at(let time): return time
+        case .at(let time): return time == 0 ? 0 : origin + time
         case .after(let number):
             guard let position = index(of: number), case .over(let time) = states[position] else { return nil }
             return time + step.wait
@@ -73,6 +75,22 @@ package struct RunTimeline: Sendable {
     package mutating func end(_ number: Int) { set(number, .ended) }
     /// The nodes of a step are back, or it could not be injected. The steps that wait for it begin now.
     package mutating func finish(_ number: Int, at time: Double) { set(number, .over(at: time)) }
+
+    /// Makes the steps that last due to end. Returns the numbers of those that wait: they never begin.
+    package mutating func cutShort() -> [Int] {
+        origin = -.infinity
+        var skipped: [Int] = []
+        for (position, step) in steps.enumerated() {
+            switch states[position] {
+            case .waits:
+                states[position] = .over(at: .infinity)
+                skipped.append(step.number)
+            case .lasts: states[position] = .lasts(since: -.infinity)
+            case .ended, .over: break
+            }
+        }
+        return skipped
+    }
 
     /// The nodes of a step do not come back. Returns the steps that wait for it: they never begin.
     package mutating func giveUp(_ number: Int) -> [Scenario.Step] {

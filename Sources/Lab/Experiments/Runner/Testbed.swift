@@ -57,11 +57,13 @@ package struct Testbed: Sendable {
                 cities.filter { $0 > from }.map { CityDistance(from: from, to: $0, milliseconds: latency) }
             }
         }
+        let needsGateway = scenario.steps.contains(where: \.fault.kind.needsGateways)
         let new = try NewCluster(
-            plan: plan, allowFaults: allowFaults || scenario.steps.contains(where: \.fault.kind.isInsideNode),
+            plan: plan,
+            allowFaults: allowFaults || scenario.steps.contains { $0.fault.kind.isInsideNode || $0.fault.kind.isInsideGateway },
             participants: participants,
             banksAuthorise: scenario.load.mix == "clearing" && scenario.load.authorise != "never",
-            gateways: scenario.gateways?.count ?? gateways)
+            gateways: scenario.gateways?.count ?? max(gateways, needsGateway ? 1 : 0))
         let (clients, sink) = AsyncStream.makeStream(of: SupervisorClient.self)
         let owner = Task {
             defer { sink.finish() }

@@ -30,6 +30,13 @@ extension ActiveFault {
         case .gateway(let number):
             let name = Child.gateway(number).name
             self.init(kind: .gateway, nodes: [], text: "kill of gateway \(number)", action: .kill, holds: [name])
+        case .pauseGateway(let number):
+            let name = Child.gateway(number).name
+            self.init(kind: fault.kind, nodes: [], text: "pause of gateway \(number)", action: .pause, holds: [name])
+        case .insideGateways(let inside):
+            let delay = inside.delay > 0 ? ", by \(inside.delay.timeText)" : ""
+            let text = "\(inside.text(count: inside.count)) at the gateway\(delay)"
+            self.init(kind: fault.kind, nodes: [], text: text, insideGateways: inside)
         // The experiment changes the day itself.
         case .day: self.init(kind: .day, nodes: [], text: "change of the business day")
         case .addNode, .decommission, .rebalance, .recover:
@@ -41,8 +48,16 @@ extension ActiveFault {
             self.init(
                 kind: .partition, nodes: links.nodes, text: "partition \(links.text)",
                 parts: links.nodes.map { Part(node: $0, faults: faults) })
-        case .slow(.clients, _), .reset(.clients):
-            throw .usage("slow links and connection resets exist only between nodes: partition the clients instead")
+        case .reset(.clients(let target)):
+            let links = try FaultyLinks(.clients(target), in: status)
+            var faults = NodeFaults()
+            faults.links = [NodeFaults.Link(peer: NodeFaults.clients)]
+            faults.links[0].incoming.breaks = true
+            self.init(
+                kind: .reset, nodes: links.nodes, text: "connection resets \(links.text)",
+                parts: links.nodes.map { Part(node: $0, faults: faults) })
+        case .slow(.clients, _):
+            throw .usage("slow links exist only between nodes: partition the clients instead")
         case .partition(let meant), .reset(let meant):
             let links = try FaultyLinks(meant, in: status)
             var way = NodeFaults.Way()

@@ -34,6 +34,7 @@ package struct ActiveFault: Codable, Hashable, Sendable {
     /// The bank that the fault stops, if it stops only one.
     var bank: ParticipantID?
     var stopsCentralBank = false
+    package var insideGateways: GatewayFault?
 
     /// The banks that the process of all banks leaves out.
     var banks: [ParticipantID] { action == nil ? bank.map { [$0] } ?? [] : [] }
@@ -45,7 +46,7 @@ package struct ActiveFault: Codable, Hashable, Sendable {
         case .links: "link gate"
         case .disk: "disk gate"
         case .clock: "clock"
-        case .participant: "simulation"
+        case .participant: kind.isInsideGateway ? "gateway" : "simulation"
         case .map: "cluster map"
         }
     }

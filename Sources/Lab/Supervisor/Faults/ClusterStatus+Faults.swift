@@ -19,7 +19,7 @@ extension ClusterStatus {
     /// else has gone wrong in the cluster does not count, because it excuses nothing.
     package func shardsWithoutQuorum(during faults: [ActiveFault]) -> Set<ShardID> {
         let links = faults.map(\.reaches)
-        let hidden = faults.flatMap(\.parts).filter(\.faults.areClientsPartitioned).map(\.node)
+        let hidden = faults.flatMap(\.parts).filter(\.faults.shutsOutClients).map(\.node)
         let stopped = shards.filter { shard in
             let reachable = shard.replicas.filter { !hidden.contains($0) }
             return !reachable.contains { leader in
@@ -52,6 +52,7 @@ extension [ActiveFault] {
         var cut: Set<[NodeID]> = []
         for part in flatMap(\.parts) {
             for link in part.faults.links where link.incoming.isLost || link.outgoing.isLost {
+                guard link.peer != NodeFaults.clients else { continue }
                 cut.formUnion([[part.node, NodeID(link.peer)], [NodeID(link.peer), part.node]])
             }
         }

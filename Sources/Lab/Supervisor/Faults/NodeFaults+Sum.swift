@@ -20,6 +20,14 @@ extension NodeFaults {
     }
 }
 
+extension NodeFaults {
+    /// The `peer` of a link that stands for all clients.
+    static let clients: UInt32 = 0
+
+    /// Whether clients cannot use the node.
+    package var shutsOutClients: Bool { areClientsPartitioned || links.contains { $0.peer == Self.clients } }
+}
+
 extension NodeFaults.Way {
     fileprivate mutating func add(_ other: NodeFaults.Way) {
         delayMilliseconds = max(delayMilliseconds, other.delayMilliseconds)

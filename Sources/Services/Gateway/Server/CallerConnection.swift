@@ -28,6 +28,8 @@ final class CallerConnection {
     /// Whether the connection counts for its caller. Until then it counts as a handshake.
     private var isCounted = false
     private var open: OpenRequest?
+    /// The end of the time for which an injected fault holds the response.
+    private var delay: Scheduled<Void>?
 
     init(_ channel: any Channel, of listener: GatewayListener) throws {
         self.channel = channel
@@ -51,10 +53,11 @@ final class CallerConnection {
 
     func close() { channel.close(promise: nil) }
 
-    /// Takes no further request, and ends a waiting poll.
+    /// Takes no further request, and ends a waiting poll or an injected delay.
     func drain() {
         http?.drain()
         if open?.isPoll == true { cancel() }
+        delay.take()?.cancel()
     }
 
     func cancel() { open?.task?.cancel() }
@@ -115,12 +118,30 @@ final class CallerConnection {
             let loop = channel.eventLoop
             let bound = NIOLoopBound(self, eventLoop: loop)
             let lane = listener.lane(of: caller, isBulk: open?.isBulk == true)
-            open?.task = lane.start { [respond = listener.service.respond, authority] in
+            open?.task = lane.start { [respond = listener.service.respond, faults = listener.service.faults, authority] in
                 let response = await respond(request, authority)
                 if response.nextPart != nil { await connection.stream(response) }
-                loop.execute { bound.value.finished(response, on: connection) }
+                let fault = faults?.fault(of: response, to: request)
+                loop.execute { bound.value.deliver(response, with: fault, on: connection) }
             }
             if listener.isStopping { drain() }
+        }
+    }
+
+    private func deliver(_ response: HTTPResponse, with fault: ResponseFault?, on connection: HTTPConnection) {
+        switch fault {
+        case nil: finished(response, on: connection)
+        case .lost:
+            open?.task = nil
+            release()
+            close()
+        case .late(let milliseconds, let released):
+            let timer = channel.eventLoop.scheduleTask(in: .milliseconds(http == nil ? 0 : Int64(milliseconds))) {}
+            delay = timer
+            timer.futureResult.assumeIsolated().whenComplete { _ in
+                released()
+                self.finished(response, on: connection)
+            }
         }
     }
 
@@ -158,6 +179,7 @@ final class CallerConnection {
 
     private func closed() {
         http = nil
+        delay.take()?.cancel()
         if isCounted { listener.connections.release(1, of: caller) }
         // Only reads are cancelled. Cancelling a write when its connection is lost could leave half a batch.
         if open?.isRead == true { cancel() }

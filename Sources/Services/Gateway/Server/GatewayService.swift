@@ -12,6 +12,7 @@ package struct GatewayService: Sendable {
     package var respond: @Sendable (HTTPRequest, Authority) async -> HTTPResponse
     package var bodyLimit: @Sendable (HTTPRequestHead) -> Int = Gateway.bodyLimit
     package var checkStore: @Sendable () async throws -> Void = {}
+    var faults: (any FaultSource)?
     var checkCluster: @Sendable () async throws -> Void = {}
     var checkRates: @Sendable () throws -> Void = {}
     var checkMembers: @Sendable () async throws -> Void = {}
@@ -27,6 +28,7 @@ package struct GatewayService: Sendable {
 
     init(_ gateway: Gateway) {
         respond = gateway.respond
+        faults = gateway.faults
         checkStore = gateway.messages.check
         checkCluster = gateway.checkCluster
         checkRates = gateway.checkRates

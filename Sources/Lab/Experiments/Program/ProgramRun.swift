@@ -1,0 +1,227 @@
+import Glibc
+import ServiceLifecycle
+import SuanpanAdmin
+import SuanpanClearingModel
+import SuanpanClient
+import SuanpanClientCore
+import SuanpanCommandSupport
+import SuanpanFiles
+import SuanpanSupervisor
+import SuanpanWire
+import SuanpanWorkspace
+
+/// Takes a user's program through a run, and records what it does. It judges nothing: `ProgramCheck` does.
+///
+/// ```
+/// the run's sender ──credits, authorisation requests──▶ the program's bank ──pays──▶ its counterparty, with stand-in
+///
+/// start ──▶ first sign of life ──▶ faults ──▶ calm, until a bank has caught up ──▶ SIGTERM ──▶ grace time
+/// ```
+actor ProgramRun {
+    struct Settings: Sendable {
+        let command: [String]
+        /// An absolute path, because the program may change its directory.
+        let journal: String
+        let log: Testbed.Log
+    }
+
+    enum State {
+        case starting, active
+        /// It has ended, or has given no sign of life in time.
+        case gone
+    }
+
+    /// What `prepare` has made.
+    private struct Setup {
+        let environment: ProgramEnvironment
+        let sender: ParticipantID
+        /// Its certificate names the sender and the program's participants.
+        let client: SuanpanClient
+    }
+
+    private let settings: Settings
+    private let workspace: Workspace
+    private let program: UserProgram
+    private var record: ProgramRecord
+    private var setup: Setup?
+    private var ledger: ProgramLedger?
+    private var clock = RunClock()
+    private var process, subscription, sending: Task<Void, any Error>?
+    private var isSending = true
+    private var hasBegun = false
+    private var hasEnded = false
+
+    init(_ settings: Settings, in workspace: Workspace) throws {
+        self.settings = settings
+        self.workspace = workspace
+        program = try UserProgram(settings.command)
+        record = ProgramRecord(command: settings.command, participants: [])
+    }
+
+    /// Admits three new banks. So no id or event of an earlier run on the same cluster gets in the program's way.
+    func prepare() async throws {
+        let reader = try workspace.admin.asOperator()
+        defer { reader.close() }
+        let taken = try await GatewayParticipants(workspace).now.union(reader.allParticipants().map(\.id))
+        let ids = Array((UInt32(5_001)...).lazy.map { ParticipantID($0) }.filter { !taken.contains($0) }.prefix(3))
+        record.participants = [ids[0], ids[1]]
+        // The gateway comes first: the simulated banks would respond for any other new participant.
+        try await workspace.admin.addToGateway(ids, standsIn: false)
+        let banks = ids.map {
+            Participant(
+                id: $0, kind: .bank, currency: Population.currency, netDebitCap: Limits.maximumNetDebitCap,
+                responseTimeout: UInt16(10 * ProgramRecord.responseTime))
+        }
+        let version = try await workspace.admin.change(banks.map { .participant($0) } + [.standIn(ids[1], true)])
+        _ = try await workspace.admin.shards(behind: version)
+        try await workspace.admin.addToGateway([ids[1]], standsIn: true)
+
+        var environment = try await ProgramEnvironment(workspace, participants: (ids[0], ids[1]))
+        environment.variables["SUANPAN_JOURNAL"] = settings.journal
+        try FileStore.replace(settings.journal, with: "")
+        let client = try SuanpanClient(topology: workspace.topology(), identities: [Access.bureau(for: ids, workspace)])
+        setup = Setup(environment: environment, sender: ids[2], client: client)
+        ledger = try await ProgramLedger(of: record.participants, from: endOfLogs() ?? .start(of: client.topology))
+    }
+
+    /// Starts the program, unless that has been done.
+    func start(_ clock: RunClock) {
+        guard process == nil, let setup, let cursor = ledger?.cursor else { return }
+        self.clock = clock
+        settings.log("the program starts, as participant \(record.participants[0])")
+        subscription = Task {
+            for try await batch in setup.client.events(filter: .all, from: cursor) { ledger?.add(batch, clock) }
+        }
+        sending = Task { try await payProgram(setup) }
+        process = Task {
+            defer { hasEnded = true }
+            // Standard output belongs to the verdicts, which may be JSON.
+            let exit = try await program.run(in: setup.environment, output: STDERR_FILENO)
+            record.exitCode = exit.code
+            record.wasKilled = exit.wasLate
+            record.ended = clock.now
+            settings.log("\(Int(clock.now)) s: the program has exited with code \(exit.code)")
+        }
+    }
+
+    var state: State {
+        if !hasBegun, ledger?.hasActivity == true || FileStore.read(settings.journal)?.contains("\"booking\"") == true {
+            hasBegun = true
+            record.began = clock.now
+        }
+        return hasEnded ? .gone : hasBegun ? .active : clock.now > ProgramRecord.grace ? .gone : .starting
+    }
+
+    /// Ends the program, and returns all that the verdict needs. Call it after the last fault.
+    func finish(after run: RunRecord) async throws -> ProgramRecord {
+        record.isComplete = false
+        guard !run.interrupted, run.lastingOutage == nil else { return snapshot }
+        do {
+            try await cancelWhenGracefulShutdown { try await self.windDown(faults: run.faults) }
+        } catch  where Task.isShuttingDownGracefully {
+            // The verdict says that the run was interrupted.
+        }
+        return snapshot
+    }
+
+    /// Ends whatever still runs.
+    func stop() async {
+        for task in [process, subscription, sending] { task?.cancel() }
+        _ = await process?.result
+        setup?.client.close()
+    }
+
+    private var snapshot: ProgramRecord {
+        var now = record
+        now.payments = ledger?.payments ?? []
+        now.journal = ((try? FileStore.bytes(settings.journal)) ?? [])
+            .split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+            .map { String(decoding: $0, as: UTF8.self) }
+        return now
+    }
+
+    private func windDown(faults: [RunRecord.Fault]) async throws {
+        func check(dueUntil: Double? = nil) -> ProgramCheck {
+            var now = snapshot
+            now.isComplete = true
+            now.dueUntil = dueUntil
+            return ProgramCheck(now, faults: faults)
+        }
+        try await waitUntil(for: .seconds(ProgramRecord.grace)) { state != .starting }
+        let isAuthoriser = check().isAuthoriser
+        if isAuthoriser {
+            // Only the requests outside the faults are judged, so there must be some.
+            let calm = clock.now
+            try await awaitProgram(for: ProgramRecord.patience + 2) {
+                ledger?.payments.count { $0.isAnswered && $0.requested ?? 0 > calm } ?? 0 >= 10
+            }
+        }
+        isSending = false
+        if isAuthoriser { try await sending?.value }
+        let due = clock.now
+        _ = try await awaitLedger()
+        try await awaitProgram(for: ProgramRecord.patience) {
+            let cases = check(dueUntil: due).cases
+            // The last line may be half written.
+            return cases[.neverBooked, default: []].isEmpty && cases[.wrongLine]?.count != 1
+        }
+        if !hasEnded {
+            settings.log("\(Int(clock.now)) s: the program gets SIGTERM, and \(Int(ProgramRecord.grace)) s to finish")
+            record.dueUntil = due
+            program.stop(grace: .seconds(ProgramRecord.grace))
+        }
+        try await waitUntil(for: .seconds(2 * ProgramRecord.grace)) { hasEnded }
+        try await process?.value
+        try await sending?.value
+        _ = try await awaitLedger()
+        // A reservation that the program has left behind may still be paid.
+        try await waitUntil(every: .milliseconds(200), for: .seconds(ProgramRecord.patience)) {
+            ledger?.payments.contains { $0.isOpen && !$0.wasLost } != true
+        }
+        record.isComplete = try await awaitLedger()
+    }
+
+    /// Waits until the program has done something, or has ended, or the time is over.
+    private func awaitProgram(for seconds: Double, _ isDone: () -> Bool) async throws {
+        try await waitUntil(every: .milliseconds(250), for: .seconds(seconds)) { hasEnded || isDone() }
+    }
+
+    /// Waits until the subscription has brought all that is decided now. Returns whether it has.
+    private func awaitLedger() async throws -> Bool {
+        guard let shards = setup?.client.clearingShards, let end = try await endOfLogs() else { return false }
+        return try await waitUntil(for: .seconds(Run.timeout)) {
+            guard let cursor = ledger?.cursor else { return false }
+            return shards.allSatisfy { (cursor.epoch(of: $0), cursor[$0]) >= (end.epoch(of: $0), end[$0]) }
+        }
+    }
+
+    /// `nil` if a shard does not reply.
+    private func endOfLogs() async throws -> FeedCursor? {
+        let client = try workspace.admin.asOperator()
+        defer { client.close() }
+        let shards = try await client.windowStatuses().compactMap(\.reply)
+        var cursor = FeedCursor.start(of: client.topology)
+        for one in shards { cursor.set(one.shard, to: one.next, in: one.epoch) }
+        return shards.count == client.topology.shardCount ? cursor : nil
+    }
+
+    /// Pays the program ten times a second, half of them with its authorisation. They pass no gateway, so they use up
+    /// no count of a fault, and go on while the gateway is down.
+    private func payProgram(_ setup: Setup) async throws {
+        try await withThrowingDiscardingTaskGroup { group in
+            var sequence: UInt64 = 0
+            while isSending, !hasEnded {
+                sequence += 1
+                let day = setup.client.topology.calendar.day(at: Clocks.wall())
+                var payment = Instruction(
+                    id: TransactionID(debtor: setup.sender, instructing: setup.sender, day: day, sequence: sequence),
+                    kind: .payout, amount: 100 + sequence, currency: Population.currency,
+                    creditor: record.participants[0])
+                if sequence.isMultiple(of: 2) { payment.requestAuthorisation(by: .creditor) }
+                // The subscription tells what has become of it.
+                group.addTask { [payment] in _ = try? await setup.client.pay(payment) }
+                try await Task.sleep(for: .milliseconds(100))
+            }
+        }
+    }
+}

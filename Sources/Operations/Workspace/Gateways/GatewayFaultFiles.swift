@@ -1,0 +1,74 @@
+import Glibc
+import SuanpanCommandSupport
+import SuanpanFaults
+import SuanpanFiles
+import SuanpanText
+
+/// How a supervisor tells its gateways their faults, and learns what these have hit. Files are the only state, so a
+/// count holds for all gateways together, and across their restarts.
+///
+/// ```
+/// gateway/faults/active/7    fault 7, while it lasts
+/// gateway/faults/7.hits      a line with the payment's id for each response or event that it has hit
+/// gateway/faults/7.released  a line for each late response that is no longer held
+/// ```
+package struct GatewayFaultFiles: Sendable {
+    /// All lines have this length, so the offset after an append tells a writer the number of its line.
+    private static let lineBytes = 64
+
+    fileprivate let folder: String
+
+    package func begin(_ fault: GatewayFault, number: Int) throws(Failure) {
+        try FileStore.makeDirectory("\(folder)/active", mode: 0o700)
+        try FileStore.replace("\(folder)/active/\(number)", with: JSON.text(fault))
+    }
+
+    package func end(_ number: Int) throws(Failure) { try FileStore.removeAll("\(folder)/active/\(number)") }
+
+    package func removeAll() throws(Failure) { try FileStore.removeAll(folder) }
+
+    /// The faults that last, the oldest first. In a cluster that never had one, this costs one system call.
+    package var active: [(number: Int, fault: GatewayFault)] {
+        guard FileStore.exists(folder) else { return [] }
+        return (FileStore.names("\(folder)/active") ?? []).compactMap { Int($0) }.sorted().compactMap { number in
+            try? (number, JSON.decode(GatewayFault.self, from: FileStore.bytes("\(folder)/active/\(number)")))
+        }
+    }
+
+    /// Counts a hit of a fault. Returns `false` if its count was used up before.
+    package func hit(_ payment: String, by fault: GatewayFault, number: Int) -> Bool {
+        append(payment, to: "\(number).hits").map { $0 <= fault.count ?? .max } ?? false
+    }
+
+    /// The payments that a fault has hit, once for each hit.
+    package func hits(of fault: GatewayFault, number: Int) -> [String] {
+        (FileStore.read("\(folder)/\(number).hits") ?? "").split(separator: "\n").prefix(fault.count ?? .max)
+            .map { String($0.prefix { $0 != " " }) }
+    }
+
+    /// It includes the hits that came too late for the fault's count.
+    package func hitCount(of number: Int) -> Int { lineCount(of: "\(number).hits") }
+
+    package func noteRelease(of number: Int) { _ = append("", to: "\(number).released") }
+
+    package func releaseCount(of number: Int) -> Int { lineCount(of: "\(number).released") }
+
+    private func lineCount(of name: String) -> Int {
+        var status = stat()
+        return stat("\(folder)/\(name)", &status) == 0 ? status.st_size / Self.lineBytes : 0
+    }
+
+    /// Returns the number of the new line, from 1; `nil` if it cannot be written.
+    private func append(_ text: String, to name: String) -> Int? {
+        let file = open("\(folder)/\(name)", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
+        guard file >= 0 else { return nil }
+        defer { close(file) }
+        let line = String((text + String(repeating: " ", count: Self.lineBytes)).prefix(Self.lineBytes - 1)) + "\n"
+        guard write(file, line, Self.lineBytes) == Self.lineBytes else { return nil }
+        return lseek(file, 0, SEEK_CUR) / Self.lineBytes
+    }
+}
+
+extension Workspace {
+    package var gatewayFaults: GatewayFaultFiles { GatewayFaultFiles(folder: "\(gatewayDirectory)/faults") }
+}

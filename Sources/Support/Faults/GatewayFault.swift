@@ -1,0 +1,48 @@
+import SuanpanText
+
+/// What all gateways of a cluster do wrong towards their callers. The payments themselves are made as usual.
+package struct GatewayFault: Codable, Hashable, Sendable {
+    package enum Effect: Codable, Hashable, Sendable {
+        /// The connection closes in place of the response to a payment.
+        case loseResponse
+        /// The response to a payment waits this long.
+        case delayResponse(milliseconds: UInt32)
+        /// An event comes twice.
+        case repeatEvents
+    }
+
+    package static let counts = 1...1_000_000
+
+    package let effect: Effect
+    /// The fault ends after so many responses or events; `nil` = it hits all of them while it lasts.
+    package let count: Int?
+
+    package init(_ effect: Effect, count: Int?) {
+        self.effect = effect
+        self.count = count
+    }
+
+    var kind: Fault.Kind {
+        switch effect {
+        case .loseResponse: .loseResponse
+        case .delayResponse: .delayResponse
+        case .repeatEvents: .repeatEvents
+        }
+    }
+
+    /// How long a response waits, in seconds; 0 for the other effects.
+    package var delay: Double {
+        if case .delayResponse(let milliseconds) = effect { Double(milliseconds) / 1_000 } else { 0 }
+    }
+
+    /// `2 lost responses`, or without a number `lost responses`.
+    package func text(count: Int?) -> String {
+        let noun =
+            switch effect {
+            case .loseResponse: "lost response"
+            case .delayResponse: "late response"
+            case .repeatEvents: "repeated event"
+            }
+        return count?.counted(noun) ?? "\(noun)s"
+    }
+}

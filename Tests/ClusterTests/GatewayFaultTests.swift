@@ -1,0 +1,34 @@
+import Foundation
+import Testing
+
+extension RealProcesses {
+    @Test func gatewaysLoseDelayAndRepeatByCount() throws {
+        let cluster = try LocalCluster.up(gateways: 2)
+        defer { cluster.end() }
+        try cluster.mustRun(["cluster", "restart", "all", "--allow-faults"])
+        let payers = try [1, 2].map { try cluster.gateway(as: 3001, number: $0) }
+        let path = "/v1/payments/\(payers[0].id("lost"))"
+        let body = #"{"amount": "5200", "currency": "CNY", "creditor": {"participant": 3002}}"#
+
+        // The count holds for both gateways together, and the payment is made.
+        try cluster.mustRun(["cluster", "lose-response", "--count", "2"])
+        #expect(try payers[0].put(path, body).status == 0)
+        #expect(try payers[0].get(path).json["status"] as? String == "accepted")
+        #expect(try payers[1].put(path, body).status == 0)
+        #expect(try payers[1].put(path, body).status == 200)
+
+        try cluster.mustRun(["cluster", "delay-response", "--delay", "1s"])
+        let start = ContinuousClock.now
+        #expect(try payers[0].put(path, body).status == 200 && start.duration(to: .now) >= .seconds(1))
+
+        try cluster.mustRun(["cluster", "repeat-events"])
+        let payee = try cluster.gateway(as: 3002)
+        for count in [2, 1] { #expect(try (payee.get("/v1/events?wait=30").json["events"] as? [Any])?.count == count) }
+        try eventually("the faults end") { try cluster.mustRun(["cluster", "faults"]).out.contains("no injected") }
+
+        let arguments = ["chaos", "run", "integration", "--dir", cluster.directory, "--out", "\(cluster.root)/run"]
+        let idle = try cluster.launch([LocalCluster.binary()] + arguments + ["--json", "--", "echo"]).wait(seconds: 120)
+        #expect(idle.code == 1 && idle.json["safety"] as? String == "valid", "\(idle)")
+        #expect((idle.json["mistakes"] as? [String: [String]])?["nothingSent"]?.count == 1, "\(idle)")
+    }
+}
