@@ -22,7 +22,8 @@ extension TimedProcesses {
         let credit = try #require(paid.out.firstMatch(of: /"id": ("\S+"), "outcome": "accepted"/), "\(paid)").1
         try eventually("the bank books it") { bank.out.contains("\"booking\": \(credit)") }
         var debit = Instruction(
-            id: Payment(sequence: 2).id, kind: .gatewayPayment, amount: 5_200, currency: 156, creditor: ParticipantID(2))
+            id: Payment(sequence: 2).id, kind: .gatewayPayment, amount: 5_200, currency: 156, creditor: ParticipantID(2)
+        )
         debit.requestAuthorisation()
         #expect(try await cluster.connect(as: 1).pay(debit).outcome == .accepted)
         let id = "\(debit.id)"

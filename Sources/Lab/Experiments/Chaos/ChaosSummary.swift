@@ -5,7 +5,9 @@ import SuanpanText
 /// What many runs have shown together: the result of `suanpan chaos run --count`.
 package struct ChaosSummary: Sendable {
     package struct Run: Encodable, Sendable {
-        private enum CodingKeys: CodingKey { case seed, verdict, safety, service, program, availability, reasons, directory }
+        private enum CodingKeys: CodingKey {
+            case seed, verdict, safety, service, program, availability, reasons, directory
+        }
 
         /// `nil` = the schedule was not drawn.
         package let seed: UInt64?

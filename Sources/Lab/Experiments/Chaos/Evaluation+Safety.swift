@@ -60,7 +60,9 @@ extension Evaluation {
                 texts.append("\(other) of \(repeats.sent.grouped) old ids did not get their first answer again")
             }
             guard !run.interrupted else { return texts.map { Finding(.failed, $0) } }
-            if run.faults.isEmpty, run.accepted == 0, !run.scenario.load.isIdle { texts.append("no payment was accepted") }
+            if run.faults.isEmpty, run.accepted == 0, !run.scenario.load.isIdle {
+                texts.append("no payment was accepted")
+            }
             // Closed books say more, and do not depend on the speed of the machine.
             guard run.books == nil, run.lastingOutage == nil else { return texts.map { Finding(.failed, $0) } }
             if let feeds = run.feeds, feeds.lines < run.load.acceptedInTime {

@@ -34,7 +34,9 @@ package struct Evaluation: Sendable {
     package var program: Verdict? { ofProgram.map { $0.findings.first?.verdict ?? .valid } }
     package var verdict: Verdict { .worst(of: [safety, service, program ?? .valid]) }
     /// `safety valid, service failed`
-    package var verdicts: String { "safety \(safety.rawValue), service \(service.rawValue)" + (program.map { ", program \($0.rawValue)" } ?? "") }
+    package var verdicts: String {
+        "safety \(safety.rawValue), service \(service.rawValue)" + (program.map { ", program \($0.rawValue)" } ?? "")
+    }
     var findings: [Finding] { Finding.merged(safetyFindings + serviceFindings + (ofProgram?.findings ?? [])) }
     /// Why the run is not valid, the worst first, and remarks. Each is one line.
     package var reasons: [String] { findings.map(\.sentence) }

@@ -33,7 +33,9 @@ package struct JUnit: Sendable {
         add(["safety", "service"].map { ($0, [Finding(.unknown, "\(error)")]) }, named: name)
     }
 
-    private mutating func add(_ cases: [(name: String, findings: [Finding])], named name: String, remarks: [String] = []) {
+    private mutating func add(
+        _ cases: [(name: String, findings: [Finding])], named name: String, remarks: [String] = []
+    ) {
         let tags = cases.map { $0.findings.first.map(Self.tag) }
         let counts = [("failures", "failure"), ("errors", "error"), ("skipped", "skipped")].map { name, tag -> Markup in
             " \(name)=\"\(tags.count { $0 == tag })\""

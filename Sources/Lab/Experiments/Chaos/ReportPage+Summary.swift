@@ -17,7 +17,8 @@ extension ReportPage {
             line("Safety", evaluation.safety, safe + evaluation.safetyFindings.map(\.sentence)),
             line(
                 "Service", evaluation.service,
-                evaluation.serviceFindings.map(\.sentence) + (run.scenario.load.isIdle ? [] : [served]) + evaluation.unjudged),
+                evaluation.serviceFindings.map(\.sentence) + (run.scenario.load.isIdle ? [] : [served])
+                    + evaluation.unjudged),
         ]
         if let verdict = evaluation.program, let program = evaluation.ofProgram {
             lead.append(line("Program", verdict, program.findings.map(\.sentence)))

@@ -109,7 +109,8 @@ package struct ProgramCheck {
 
     private mutating func checkBookings() {
         for mistake in [ProgramMistake.bookedTwice, .neverBooked, .neverCredited] { cases[mistake] = [] }
-        for (id, lines) in journal.bookings.sorted(by: { $0.value[0] < $1.value[0] }) where ledger[id]?.wasLost != true {
+        for (id, lines) in journal.bookings.sorted(by: { $0.value[0] < $1.value[0] }) where ledger[id]?.wasLost != true
+        {
             guard let payment = ledger[id], payment.isPaid else {
                 note(.neverCredited, "line \(lines[0]) books \(id), which \(fate(of: id))")
                 continue

@@ -23,7 +23,8 @@ struct ProgramLedger {
     mutating func add(_ batch: EventBatch, _ clock: RunClock) {
         cursor = batch.cursor
         if let lost = batch.lostAfter {
-            for (id, entry) in entries where entry.shard == batch.shard && entry.payment.time > clock.seconds(at: lost) {
+            for (id, entry) in entries where entry.shard == batch.shard && entry.payment.time > clock.seconds(at: lost)
+            {
                 entries[id]?.payment.wasLost = true
             }
         }

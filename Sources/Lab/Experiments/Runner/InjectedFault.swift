@@ -36,7 +36,9 @@ struct InjectedFault {
         }
         var text = active.text
         // A leader that is paused for a moment only is not replaced. So the reader must know the time.
-        if ![.kill, .wipe, .restart, .gateway, .day].contains(kind), !kind.isInsideGateway { text += " for \(step.seconds.timeText)" }
+        if ![.kill, .wipe, .restart, .gateway, .day].contains(kind), !kind.isInsideGateway {
+            text += " for \(step.seconds.timeText)"
+        }
         if kind.stopsLeaders {
             text += ", which led \(status.shards.count { active.nodes.contains($0.leader ?? .zero) })"
         }

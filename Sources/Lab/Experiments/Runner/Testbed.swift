@@ -60,7 +60,8 @@ package struct Testbed: Sendable {
         let needsGateway = scenario.steps.contains(where: \.fault.kind.needsGateways)
         let new = try NewCluster(
             plan: plan,
-            allowFaults: allowFaults || scenario.steps.contains { $0.fault.kind.isInsideNode || $0.fault.kind.isInsideGateway },
+            allowFaults: allowFaults
+                || scenario.steps.contains { $0.fault.kind.isInsideNode || $0.fault.kind.isInsideGateway },
             participants: participants,
             banksAuthorise: scenario.load.mix == "clearing" && scenario.load.authorise != "never",
             gateways: scenario.gateways?.count ?? max(gateways, needsGateway ? 1 : 0))

@@ -118,7 +118,8 @@ final class CallerConnection {
             let loop = channel.eventLoop
             let bound = NIOLoopBound(self, eventLoop: loop)
             let lane = listener.lane(of: caller, isBulk: open?.isBulk == true)
-            open?.task = lane.start { [respond = listener.service.respond, faults = listener.service.faults, authority] in
+            open?.task = lane.start {
+                [respond = listener.service.respond, faults = listener.service.faults, authority] in
                 let response = await respond(request, authority)
                 if response.nextPart != nil { await connection.stream(response) }
                 let fault = faults?.fault(of: response, to: request)
