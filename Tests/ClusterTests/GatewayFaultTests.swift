@@ -24,6 +24,7 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "repeat-events"])
         let payee = try cluster.gateway(as: 3002)
         for count in [2, 1] { #expect(try (payee.get("/v1/events?wait=30").json["events"] as? [Any])?.count == count) }
+        for command in ["pause", "unpause"] { try cluster.mustRun(["cluster", command, "gateway:1"]) }
         try eventually("the faults end") { try cluster.mustRun(["cluster", "faults"]).out.contains("no injected") }
 
         let arguments = ["chaos", "run", "integration", "--dir", cluster.directory, "--out", "\(cluster.root)/run"]

@@ -30,8 +30,9 @@ def call(method, path, body=None):
         print(f"{method} {path}: {type(error).__name__}", file=sys.stderr)
     time.sleep(1)
 
+while not (caller := call("GET", "caller")): pass  # A payer that runs for days asks for the day again.
+
 def pay(order):
-    while not (caller := call("GET", "caller")): pass
     # The id is on disk before it is sent. Made anew after midnight, it would be another payment.
     orders.execute("INSERT OR IGNORE INTO orders VALUES (?, ?)", (order, f"{me}-{me}-{caller['day']}-{order}"))
     [id] = orders.execute("SELECT id FROM orders WHERE reference = ?", [order]).fetchone()

@@ -2,6 +2,7 @@ import CSuanpanReaper
 import Glibc
 import SuanpanCommandSupport
 import SuanpanFiles
+import SuanpanWorkspace
 import Subprocess
 import SystemPackage
 
@@ -149,7 +150,7 @@ extension UserProgram {
         posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK))
         var program: pid_t = 0
         let name = CommandLine.arguments[1]
-        let error = posix_spawnp(&program, name, nil, &attributes, CommandLine.unsafeArgv + 1, __environ)
+        let error = posix_spawnp(&program, name, nil, &attributes, CommandLine.unsafeArgv + 1, environ)
         guard error == 0 else {
             Terminal.note("\(Failure.file(path: name, action: "run", code: error)). Check its '#!' line")
             // The code of a shell for a file that cannot be executed.

@@ -17,6 +17,8 @@ struct ProgramVerdictTests {
         believe("A", 1, "accepted")
         credit(1, at: 1)
         book(1)
+        // These show that the cluster never stalls.
+        for number in 1...130 { credit(1_000 + number, .creditorOffline, at: Double(number) / 2) }
     }
 
     private mutating func pay(_ number: Int, _ outcome: Outcome = .accepted, at time: Double = 6) {
@@ -149,9 +151,11 @@ struct ProgramVerdictTests {
         expect(.noResponse, "at 22.0 s, outside any fault")
     }
 
-    @Test mutating func aBankThatNeverResponds() {
+    @Test mutating func aBankThatNeverRespondsFailsUnlessTheClusterStalls() {
         request(at: 38, isAnswered: false)
         expect(.noResponse, "at 38.0 s")
+        program.payments.removeAll { (39...41).contains($0.time) }
+        #expect(found == [:])
     }
 
     @Test mutating func whatADisasterHasLostIsNotThePrograms() {

@@ -119,7 +119,7 @@ struct ClusterPause: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pause", abstract: "Pause nodes (SIGSTOP), with their connections open.",
         discussion: """
-            The target 'gateway:1' pauses a gateway, until --for is over or 'cluster heal' ends the fault.
+            The target 'gateway:1' pauses a gateway.
 
             Example:
               suanpan cluster pause 3 --for 2s
@@ -145,6 +145,16 @@ struct ClusterUnpause: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = options.workspace
+        if let number = options.gateway {
+            let supervisor = SupervisorClient(workspace)
+            let name = Child.gateway(number).name
+            let pauses = try await supervisor.faults().filter { $0.kind == .pauseGateway && $0.holds == [name] }
+            guard !pauses.isEmpty else {
+                throw Failure(.noSuchTarget, "gateway \(number) is not paused: see 'suanpan cluster faults'")
+            }
+            for pause in pauses { try await supervisor.end(pause) }
+            return Terminal.say("unpaused: gateway \(number)")
+        }
         let nodes = try await SupervisorClient(workspace).unpause(options.nodes())
         guard !nodes.isEmpty else {
             throw Failure(

@@ -146,11 +146,18 @@ package struct ProgramCheck {
                 .reduce(program.began, max)
             // A program that ends by itself may have stopped reading well before.
             guard program.dueUntil != nil || answered.contains(where: { $0 > requested }),
-                requested > calm + ProgramRecord.patience || answered.contains(where: { calm < $0 && $0 < requested })
+                requested > calm + ProgramRecord.patience || answered.contains(where: { calm < $0 && $0 < requested }),
+                !hasStall(from: requested, to: payment.time)
             else { return nil }
             return "the request for \(payment.id) came \(moment(requested, [])), and timed out after "
                 + "\(Fixed(payment.time - requested, 1)) s"
         }
+    }
+
+    /// Whether the cluster decided nothing for a second, as on a busy machine. The run pays far more often than that.
+    private func hasStall(from begin: Double, to end: Double) -> Bool {
+        let times = [begin] + program.payments.map(\.time).filter { begin < $0 && $0 < end }.sorted() + [end]
+        return zip(times, times.dropFirst()).contains { $1 - $0 > 1 }
     }
 
     // MARK: - Words

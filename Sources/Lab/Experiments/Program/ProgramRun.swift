@@ -47,7 +47,9 @@ actor ProgramRun {
     private var ledger: ProgramLedger?
     private var clock = RunClock()
     private var process, subscription, sending: Task<Void, any Error>?
+    /// Whether the run still pays the program, and still asks for its authorisation.
     private var isSending = true
+    private var isAsking = true
     private var hasBegun = false
     private var hasEnded = false
 
@@ -148,16 +150,19 @@ actor ProgramRun {
             return ProgramCheck(now, faults: faults)
         }
         try await waitUntil(for: .seconds(ProgramRecord.grace)) { state != .starting }
-        let isAuthoriser = check().isAuthoriser
-        if isAuthoriser {
+        if check().isAuthoriser {
             // Only the requests outside the faults are judged, so there must be some.
             let calm = clock.now
             try await awaitProgram(for: ProgramRecord.patience + 2) {
                 ledger?.payments.count { $0.isAnswered && $0.requested ?? 0 > calm } ?? 0 >= 10
             }
+            // The other credits go on meanwhile: they show that the cluster has not stalled.
+            isAsking = false
+            try await awaitProgram(for: ProgramRecord.patience) {
+                ledger?.payments.contains { $0.isOpen && $0.requested != nil && !$0.wasLost } != true
+            }
         }
         isSending = false
-        if isAuthoriser { try await sending?.value }
         let due = clock.now
         _ = try await awaitLedger()
         try await awaitProgram(for: ProgramRecord.patience) {
@@ -217,7 +222,7 @@ actor ProgramRun {
                     id: TransactionID(debtor: setup.sender, instructing: setup.sender, day: day, sequence: sequence),
                     kind: .payout, amount: 100 + sequence, currency: Population.currency,
                     creditor: record.participants[0])
-                if sequence.isMultiple(of: 2) { payment.requestAuthorisation(by: .creditor) }
+                if isAsking, sequence.isMultiple(of: 2) { payment.requestAuthorisation(by: .creditor) }
                 // The subscription tells what has become of it.
                 group.addTask { [payment] in _ = try? await setup.client.pay(payment) }
                 try await Task.sleep(for: .milliseconds(100))
