@@ -88,7 +88,7 @@ let sources: [Target] = [
     // What an operator does to a cluster.
     coldLibrary(
         "Operations/Workspace", imports: "ClearingModel", "Codes", "CommandSupport", "Configuration", "Digests", "FX",
-        "Faults", "FileFormats", "Files", "Settlement", "SuanpanClient", "TLS", "Text", "Wire"),
+        "FileFormats", "Files", "Settlement", "SuanpanClient", "TLS", "Text", "Wire"),
     coldLibrary(
         "Operations/Admin", imports: "Backup", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
         "Files", "Growth", "HTTP", "ISO20022", "Meters", "Settlement", "SuanpanClient", "TLS", "Text", "Wire",

@@ -15,21 +15,21 @@ struct SupervisedFaults: FaultSource {
     let files: GatewayFaultFiles
 
     func fault(of response: HTTPResponse, to request: HTTPRequest) -> ResponseFault? {
-        let faults = files.active.filter { $0.fault.effect != .repeatEvents }
+        let faults = files.active(GatewayFault.self).filter { $0.fault.effect != .repeatEvents }
         guard !faults.isEmpty, request.sendsPayments, [200, 202].contains(response.status.code) else { return nil }
         let payment = try? JSON.decode(Payment.self, from: response.bytes)
         // A sender that misses a rejection cannot pay twice, so the count is kept for the others.
         guard payment?.status != "rejected",
-            let hit = faults.first(where: { files.hit(payment?.ledgerId ?? "", by: $0.fault, number: $0.number) })
+            let hit = faults.first(where: { files.hit(payment?.ledgerId ?? "", by: $0.number, atMost: $0.fault.count) })
         else { return nil }
         guard case .delayResponse(let milliseconds) = hit.fault.effect else { return .lost }
         return .late(milliseconds: milliseconds) { files.noteRelease(of: hit.number) }
     }
 
     func repeatedEvents(of payments: [TransactionID]) -> [Int] {
-        let faults = files.active.filter { $0.fault.effect == .repeatEvents }
+        let faults = files.active(GatewayFault.self).filter { $0.fault.effect == .repeatEvents }
         return payments.indices.filter { position in
-            faults.contains { files.hit("\(payments[position])", by: $0.fault, number: $0.number) }
+            faults.contains { files.hit("\(payments[position])", by: $0.number, atMost: $0.fault.count) }
         }
     }
 }

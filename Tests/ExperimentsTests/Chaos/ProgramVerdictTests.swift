@@ -6,7 +6,7 @@ import Testing
 
 /// Each test begins with a correct payer and bank, and a fault from 5 s to 7.5 s. The program stops at 60 s.
 struct ProgramVerdictTests {
-    private var program = ProgramRecord(command: ["./payer", "a b"], participants: [1, 2])
+    private var program = ProgramRecord(command: ["./payer", "--fast"], participants: [1, 2])
     private var faults = [EvaluationSample.fault()]
 
     init() {
@@ -60,7 +60,7 @@ struct ProgramVerdictTests {
         #expect(found[mistake]?.first?.contains(text) == true, "\(found)", sourceLocation: place)
         let evaluation = Evaluation(run)
         #expect(evaluation.verdicts == "safety valid, service valid, program failed", sourceLocation: place)
-        #expect(evaluation.verdict == .failed && evaluation.text(in: "run").contains("-- ./payer 'a b'"))
+        #expect(evaluation.verdict == .failed && evaluation.text(in: "run").contains("-- ./payer --fast"))
         var junit = JUnit()
         junit.add(evaluation, named: "run")
         #expect(junit.xml.contains("name=\"program: \(mistake.rawValue)\"><failure"), sourceLocation: place)

@@ -116,7 +116,7 @@ extension Run {
             if files.hitCount(of: number) >= inside.count ?? .max { try await end(faults[position].record.number) }
             return true
         }
-        let hits = files.hits(of: inside, number: number)
+        let hits = files.hits(of: number, atMost: inside.count)
         faults[position].record.payments = hits
         faults[position].record.evidence = hits.isEmpty ? [] : [inside.text(count: hits.count)]
         // A gateway that is killed notes no release.

@@ -1,6 +1,5 @@
 import Glibc
 import SuanpanCommandSupport
-import SuanpanFaults
 import SuanpanFiles
 import SuanpanText
 
@@ -18,7 +17,7 @@ package struct GatewayFaultFiles: Sendable {
 
     fileprivate let folder: String
 
-    package func begin(_ fault: GatewayFault, number: Int) throws(Failure) {
+    package func begin(_ fault: some Encodable, number: Int) throws(Failure) {
         try FileStore.makeDirectory("\(folder)/active", mode: 0o700)
         try FileStore.replace("\(folder)/active/\(number)", with: JSON.text(fault))
     }
@@ -28,21 +27,21 @@ package struct GatewayFaultFiles: Sendable {
     package func removeAll() throws(Failure) { try FileStore.removeAll(folder) }
 
     /// The faults that last, the oldest first. In a cluster that never had one, this costs one system call.
-    package var active: [(number: Int, fault: GatewayFault)] {
+    package func active<Fault: Decodable>(_: Fault.Type) -> [(number: Int, fault: Fault)] {
         guard FileStore.exists(folder) else { return [] }
         return (FileStore.names("\(folder)/active") ?? []).compactMap { Int($0) }.sorted().compactMap { number in
-            try? (number, JSON.decode(GatewayFault.self, from: FileStore.bytes("\(folder)/active/\(number)")))
+            try? (number, JSON.decode(Fault.self, from: FileStore.bytes("\(folder)/active/\(number)")))
         }
     }
 
     /// Counts a hit of a fault. Returns `false` if its count was used up before.
-    package func hit(_ payment: String, by fault: GatewayFault, number: Int) -> Bool {
-        append(payment, to: "\(number).hits").map { $0 <= fault.count ?? .max } ?? false
+    package func hit(_ payment: String, by number: Int, atMost count: Int?) -> Bool {
+        append(payment, to: "\(number).hits").map { $0 <= count ?? .max } ?? false
     }
 
     /// The payments that a fault has hit, once for each hit.
-    package func hits(of fault: GatewayFault, number: Int) -> [String] {
-        (FileStore.read("\(folder)/\(number).hits") ?? "").split(separator: "\n").prefix(fault.count ?? .max)
+    package func hits(of number: Int, atMost count: Int?) -> [String] {
+        (FileStore.read("\(folder)/\(number).hits") ?? "").split(separator: "\n").prefix(count ?? .max)
             .map { String($0.prefix { $0 != " " }) }
     }
 
