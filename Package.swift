@@ -96,8 +96,8 @@ let sources: [Target] = [
         "Workspace", "AsyncAlgorithms", "SystemPackage"),
     coldLibrary(
         "Operations/GatewayProcess", imports: "Cards", "ClearingModel", "CommandSupport", "Configuration", "FX",
-        "Files", "Gateway", "GatewayStore", "HTTP", "ISO20022", "Service", "SuanpanClient", "TLS", "Workspace",
-        "Logging", "ServiceLifecycle"),
+        "Faults", "Files", "Gateway", "GatewayStore", "HTTP", "ISO20022", "Service", "SuanpanClient", "TLS", "Text",
+        "Workspace", "Logging", "ServiceLifecycle"),
 
     // Independent checks of the core.
     library("Verification/Audit", imports: "CChecksum", "ClearingModel", "Text"),
@@ -124,8 +124,8 @@ let sources: [Target] = [
         "Text", "Wire", "Workload", "DequeModule", "NIOCore", "NIOPosix"),
     coldLibrary(
         "Lab/Experiments", imports: "Admin", "Audit", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
-        "Embedded", "FX", "Faults", "Files", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor",
-        "Text", "Wire", "Workload", "Workspace", "NIOCore", "ServiceLifecycle"),
+        "Embedded", "FX", "Faults", "Files", "GatewayModel", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient",
+        "Supervisor", "Text", "Wire", "Workload", "Workspace", "NIOCore", "ServiceLifecycle"),
     coldLibrary(
         "Lab/Console", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Embedded",
         "Faults", "Files", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor", "Text", "Wire",
