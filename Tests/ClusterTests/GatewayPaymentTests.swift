@@ -203,6 +203,12 @@ private struct Parties {
         for _ in 1...2 { #expect(try creditor.put(path, refund(5_000)).summary == "200 accepted") }
         #expect(try debtor.get("/v1/payments/\(creditor.id("back-1"))")["original"] == id("order-1234"))
         #expect(try creditor.put("/v1/refunds/\(creditor.id("back-2"))", refund(201)).summary == "200 refundExceeded")
+        for party in [debtor, creditor] {
+            let paid = try party.get("/v1/payments/\(id("order-1234"))")
+            let refunds = paid.json["refunds"] as? [[String: String]]
+            #expect(paid["refunded"] == "5000" && refunds?.map { $0["id"] } == [creditor.id("back-1")])
+        }
+        #expect(try sender.get("/v1/payments/\(id("order-1234"))").json["refunds"] == nil)
     }
 
     func onePaymentResumesAFailedOne() throws {

@@ -26,6 +26,16 @@ struct HelpTests {
         }
     }
 
+    @Test func everyCommandWithAResultHasJSON() {
+        let without = root.all.filter { $0.children.isEmpty && !$0.ownArguments.contains { $0.name == "--json" } }
+        // These serve until they are stopped, or their output is a screen, a document, or another program's.
+        let exempt: Set = [
+            "node", "gateway run", "gateway card-link run", "backup run", "console", "simulate issuer", "demo",
+            "chaos preview", "chaos report", "cluster run",
+        ]
+        #expect(Set(without.map { $0.path.joined(separator: " ") }).subtracting(exempt) == [])
+    }
+
     @Test func everyDurationTakesAUnit() throws {
         let duration = /(?i)how long|duration|\bseconds\b|^\S*timeout|\b\d+(ms|s|m|h)\b/
         // These have a duration inside a value with several parts.

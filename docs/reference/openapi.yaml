@@ -1010,6 +1010,19 @@ components:
         endToEndId: {type: string, description: Of a pacs.008.}
         transactionId: {type: string, description: The TxId of a pacs.008.}
         returnReason: {type: string, description: Of a pacs.004., examples: [AC04]}
+        refunds:
+          type: array
+          description: |
+            Only in a look-up by the debtor or the creditor: the first 1,000 accepted refunds, if there are any. They
+            come from your events, so one that was not sent through this gateway may appear a moment later.
+          items:
+            type: object
+            required: [id, ledgerId, amount]
+            properties:
+              id: {$ref: "#/components/schemas/Id"}
+              ledgerId: {$ref: "#/components/schemas/Id"}
+              amount: {$ref: "#/components/schemas/Amount"}
+        refunded: {$ref: "#/components/schemas/Amount", description: The sum of the refunds.}
         unverified: {type: boolean, description: Only the sender of this refund says that its original was paid.}
         text: {$ref: "#/components/schemas/Text"}
         authorisedBy: {$ref: "#/components/schemas/AuthorisedBy"}

@@ -7,7 +7,7 @@ struct Suanpan: ParsableCommand {
         commandName: "suanpan",
         abstract: "Run, load, fault-test and audit a payment-clearing cluster.",
         discussion: """
-            Commands that show data print JSON with --json. Durations have a unit: 200ms, 5s, 2m, 1h.
+            Commands print their result as JSON with --json. Durations have a unit: 200ms, 5s, 2m, 1h.
 
             An error has a code, as in [noCluster]. With --json, it is a line of JSON on standard error.
 

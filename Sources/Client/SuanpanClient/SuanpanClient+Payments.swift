@@ -95,17 +95,23 @@ extension SuanpanClient {
         try await finalOutcome(of: id, until: .now + (time ?? timeout), known: nil)
     }
 
-    /// Polls, with pauses that grow with the time waited. A subscription would bring all payments of the participant.
+    /// The leader holds a query while the payment is reserved, and replies as soon as it is decided. If the leader does
+    /// not hold it, because the id is unknown or too many wait, the pauses between queries grow with the time waited.
     private func finalOutcome(
         of id: TransactionID, until end: ContinuousClock.Instant, known: Decision?
     ) async throws(ClientError) -> Decision {
         let start = ContinuousClock.now
         var cause = known.map { ClientError.Cause.notFinal($0) } ?? .noReply("")
+        let query = Query(shard: topology.slots.route(id), ids: [id], waits: true)
+        var sentAt: ContinuousClock.Instant?
         while .now < end {
-            let pause = min(max(start.duration(to: .now) / 2, .milliseconds(5)), .milliseconds(250))
-            try? await Task.sleep(for: min(pause, ContinuousClock.now.duration(to: end) / 2))
+            if let sentAt, sentAt.duration(to: .now) < .nanoseconds(Query.longestWait.nanoseconds / 2) {
+                let pause = min(max(start.duration(to: .now) / 2, .milliseconds(5)), .milliseconds(250))
+                try? await Task.sleep(for: min(pause, ContinuousClock.now.duration(to: end) / 2))
+            }
+            sentAt = .now
             do {
-                let reply = try await query([id], within: ContinuousClock.now.duration(to: end))[0]
+                let reply = try await send(query, within: ContinuousClock.now.duration(to: end)).decisions[0]
                 guard let decision = try reply.found() else { continue }
                 if decision.isFinal { return decision }
                 cause = .notFinal(decision)

@@ -16,6 +16,8 @@ package struct PaymentReport: Sendable {
     private let workspace: Workspace
     /// The command that pays after a failure; `nil` = `suanpan payment resume`.
     package var resumedBy: String?
+    /// The id as the user has written it, perhaps with a text as its reference.
+    package var name: String
 
     /// - Parameters:
     ///   - creditor: `nil` = the caller knows only the id.
@@ -25,6 +27,7 @@ package struct PaymentReport: Sendable {
         in workspace: Workspace
     ) {
         self.id = id
+        name = id.description
         self.result = result
         self.creditor = creditor
         self.isRepeated = isRepeated
@@ -52,7 +55,7 @@ package struct PaymentReport: Sendable {
     }
 
     /// The id and the headline in one line, and the advice in another.
-    package var text: String { "\(id)  \(headline)" + (advice.map { "\n" + $0 } ?? "") }
+    package var text: String { "\(name)  \(headline)" + (advice.map { "\n" + $0 } ?? "") }
 
     package var headline: String {
         switch result {
@@ -67,11 +70,11 @@ package struct PaymentReport: Sendable {
 
     /// What to know or do next. `nil` = nothing is left to do.
     package var advice: String? {
-        let lookUp = "look up the outcome with 'suanpan payment \(id)'"
+        let lookUp = "look up the outcome with 'suanpan payment \(name.shellWord)'"
         let doNotPay = "\(lookUp), and do not pay in another way until there is one"
         return switch result {
         case .decided(let decision) where decision.status == .notFound:
-            "this is not final: 'suanpan payment void \(id)' voids the id for ever"
+            "this is not final: 'suanpan payment void \(name.shellWord)' voids the id for ever"
         case .decided(let decision) where decision.outcome == .reserved: "no authorisation response yet: \(lookUp)"
         case .decided(let decision) where isRepeated && decision.outcome == .dayNotOpen:
             "an earlier try may still be accepted when this day opens: then \(doNotPay)"
@@ -97,7 +100,7 @@ package struct PaymentReport: Sendable {
         // A new agreement has a number of its own.
         let agreement = outcome.row.guidance == .sign ? " --agreement NUMBER" : ""
         return outcome.advice(
-            on: id, to: creditor, resuming: resumedBy ?? "suanpan payment resume \(id)\(agreement)",
+            on: id, to: creditor, resuming: resumedBy ?? "suanpan payment resume \(name.shellWord)\(agreement)",
             until: resumable(outcome))
     }
 
@@ -124,7 +127,8 @@ extension PaymentReport: Encodable {
     }
 
     package func encode(to encoder: any Encoder) throws {
-        var fields = ["id": "\(id)"]
+        var fields = ["id": name]
+        if name != id.description { fields["ledgerId"] = id.description }
         switch result {
         case .decided(let decision) where decision.status == .notFound: fields["outcome"] = "notFound"
         case .decided(let decision), .conflict(let decision):

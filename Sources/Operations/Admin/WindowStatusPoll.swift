@@ -51,6 +51,25 @@ package struct WindowStatusPoll: Sendable {
 }
 
 extension SuanpanClient {
+    /// Cuts off the open window, as an operator. Returns it, and the window that is open now.
+    ///
+    /// - Throws: `notSettled` if too many windows wait for their settlement.
+    package func cutOff() async throws -> (window: WindowID, open: WindowID) {
+        let before = try await windows()
+        let window = before.open
+        let waiting = before.open.rawValue - before.settled.rawValue - 1
+        // After a loss the directory takes some more cut-offs, but the difference needs them.
+        let reply = waiting + 1 < Limits.unsettledWindows ? try await windows(.cutOff(window.next)) : nil
+        guard let reply, reply.result != .backlog else {
+            throw Failure(
+                .notSettled,
+                "window \(window) stays open, because \(waiting) windows are not settled yet: "
+                    + "'suanpan settle' settles them")
+        }
+        // Somebody else may have cut off this window in the same moment.
+        return (window, reply.windows.open)
+    }
+
     /// Joins the reports of all shards for a window.
     ///
     /// - Throws: `SettlementError.notClosed` if a shard has not closed the window yet.

@@ -103,7 +103,7 @@ extension Gateway {
         }
     }
 
-    /// `GET /v1/payments/{id}`
+    /// The payment that the path names.
     func payment(of call: Call) async throws -> PaymentView {
         let parties = call.parties
         let view = try await payment(call.id(), seenBy: parties, with: parties.map { try call.member($0).client })

@@ -41,7 +41,7 @@ struct Route: Sendable {
 extension Gateway {
     static let routes = HTTPRoutes<Route>([
         "PUT /v1/payments/*": Route(query: ["wait"]) { try await $0.pay($1) },
-        "GET /v1/payments/*": Route { try await HTTPResponse($0.payment(of: $1)) },
+        "GET /v1/payments/*": Route { try await HTTPResponse($0.paymentWithRefunds(of: $1)) },
         "PUT /v1/payments/*/authorisation": Route(query: ["wait"]) { try await $0.authorise($1) },
         "PUT /v1/payments/*/cancellation": Route(query: ["wait"]) { try await $0.cancel($1) },
 

@@ -88,12 +88,13 @@ extension Gateway {
                 view = PaymentView(
                     approval ?? view.record, approval == nil ? nil : view.decision, message: view.message)
             }
+            remember(ifRefund: view)
             results[position] = .success(await described(view, for: view.record.id.instructing))
         }
         return results
     }
 
-    /// Queries all reserved payments together, with pauses that grow with the time waited.
+    /// Waits for the last of the reserved payments, and then queries the others together, until none is left.
     private func awaitAuthorisers(
         of results: inout [Result<PaymentView, Problem>], with client: SuanpanClient, until end: ContinuousClock.Instant
     ) async {
@@ -104,10 +105,12 @@ extension Gateway {
                 nil
             }
         }
-        let start = ContinuousClock.now
-        while !open.isEmpty, .now < end {
-            let pause = min(max(start.duration(to: .now) / 2, .milliseconds(5)), .milliseconds(250))
-            guard (try? await Task.sleep(until: min(.now + pause, end))) != nil else { return }
+        while .now < end, var last = open.popLast() {
+            let left = ContinuousClock.now.duration(to: end)
+            let outcome = try? await client.finalOutcome(of: last.view.record.id, within: left)
+            last.view.decision = outcome ?? last.view.decision
+            results[last.position] = .success(last.view)
+            if Task.isCancelled { return }
             let time = max(ContinuousClock.now.duration(to: end), Self.shortestWait)
             guard let decisions = try? await client.query(open.map(\.view.record.id), within: time) else { continue }
             for (index, decision) in decisions.enumerated() where decision.status == .decided && decision.isFinal {

@@ -57,6 +57,8 @@ package final class Gateway: Sendable {
     let feeds = Mutex<[MemberFeed]>([])
     /// The members whose stand-in the ledger has confirmed.
     let protected = Mutex<Set<ParticipantID>>([])
+    /// The last accepted refunds that went through this gateway. Its inbox may not have them yet.
+    let newRefunds = Mutex<[(line: PaymentNotification, until: ContinuousClock.Instant)]>([])
     let eventPages = Turns()
     /// Limits the transactions in the ISO 20022 messages in progress. Even a short message can have a thousand.
     let transactions = Mutex(Quota("transactions", (each: 4_096, all: 32_768)))

@@ -23,6 +23,8 @@ package struct PaymentView: Sendable {
     package private(set) var isMessageMissing: Bool
     /// The authoriser's own reason for its decline.
     package var declineReason: Reason?
+    /// The refunds of this payment. Only its look-up has them.
+    package var acceptedRefunds: [PaymentView] = []
     /// The payment that a refund gives back, if it is known. A struct can hold its own type only in an array.
     private var originals: [PaymentView] = []
 
@@ -137,7 +139,7 @@ extension PaymentView: Encodable {
         case id, status, outcome, isoReason, guidance, window, time, kind, amount, currency, debtor, creditor, text
         case authorisedBy, original, originalAmount, resumes, merchant, bill, agreement, maximumAmount, validUntil
         case digest, messageMissing, ledgerId, sourceLeg, reasonText, returnReason, unverified, remittance, purpose
-        case endToEndId, transactionId
+        case endToEndId, transactionId, refunds, refunded
     }
 
     package func encode(to encoder: any Encoder) throws {
@@ -184,6 +186,13 @@ extension PaymentView: Encodable {
         try put(.authorisedBy, record.authorisedBy.name)
         try put(.resumes, message?.resumes?.description)
         try put(.digest, record.messageDigest?.description)
+        if !acceptedRefunds.isEmpty {
+            let refunds = acceptedRefunds.map {
+                ["id": "\($0.id)", "ledgerId": "\($0.record.id)", "amount": "\($0.record.amount)"]
+            }
+            try container.encode(refunds, forKey: .refunds)
+            try put(.refunded, String(acceptedRefunds.map(\.record.amount).reduce(0, +)))
+        }
         if isMessageMissing { try container.encode(true, forKey: .messageMissing) }
         switch record.product {
         case .refund(let refund):

@@ -212,6 +212,24 @@ package final class Inbox: Sendable {
         return lines
     }
 
+    /// Up to `limit` of the participant's events about accepted refunds of a payment by its payee.
+    package func refunds(of payment: Instruction, for participant: ParticipantID, limit: Int) async throws
+        -> [PaymentNotification]
+    {
+        let statement = """
+            SELECT line FROM events INDEXED BY relations WHERE participant = $1 AND \(InboxFile.hasRelated)
+            AND \(InboxFile.related) = $2 AND \(InboxFile.debtor) = $3 AND substr(line, 1, 1) = $4 LIMIT $5
+            """
+        let original = withUnsafeBytes(of: payment.id) { Array($0) }
+        let payee = withUnsafeBytes(of: payment.creditor) { Array($0) }
+        return try await run { file in
+            try file.database.run(
+                statement, Value(participant.rawValue), .bytes(original), .bytes(payee),
+                .bytes([Outcome.accepted.rawValue]), Value(limit)
+            ).map { try InboxFile.line($0[0]) }.filter { $0.payment.kind == .refund }
+        }
+    }
+
     /// Some of the participant's events whose record has this `alias`, and is authorised by its creditor.
     ///
     /// - Parameter debtor: `nil` = any.

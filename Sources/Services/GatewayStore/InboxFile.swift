@@ -29,6 +29,7 @@ final class InboxFile {
         "CREATE INDEX IF NOT EXISTS sequences ON events (participant, sequence)",
         "CREATE INDEX IF NOT EXISTS windows ON events (participant, window)",
         "CREATE INDEX IF NOT EXISTS aliases ON events (participant, \(alias), \(day), \(debtor)) WHERE \(hasAlias)",
+        "CREATE INDEX IF NOT EXISTS relations ON events (participant, \(related)) WHERE \(hasRelated)",
         // Events with ids of this business day, and of earlier ones, may be missing.
         "CREATE TABLE IF NOT EXISTS gaps (participant PRIMARY KEY, day)",
         // Events that a shard has lost. Each names the event before it, so a caller can walk back along what it got.
@@ -46,6 +47,8 @@ final class InboxFile {
     // Fields of a line's record, as SQL. docs/reference/protocol.md has their offsets.
     static let debtor = field(at: 0, size: 4)
     static let day = field(at: 8, size: 2)
+    static let related = field(at: 16, size: 16)
+    static let hasRelated = field(at: 16, size: 4) + " != x'00000000'"
     static let alias = field(at: 84, size: 4)
     /// Only a payment that its creditor authorises can be a pacs.008.
     static let hasAlias = field(at: 47, size: 1) + " = x'02'"

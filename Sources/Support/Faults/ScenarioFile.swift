@@ -89,8 +89,10 @@ package enum ScenarioFile {
         if let replicas = block["replicas"] {
             cluster.replicas = try replicas.number("replicas", in: 1...Limits.maximumReplicas)
         }
-        if let latency = block["latency"] {
-            let milliseconds = UInt32(exactly: (try latency.seconds("latency") * 1_000).rounded())
+        if let latency = block["latency"], case let seconds = try latency.seconds("latency", mayBeZero: true),
+            seconds > 0
+        {
+            let milliseconds = UInt32(exactly: (seconds * 1_000).rounded())
             guard let milliseconds, Limits.cityDistance.contains(milliseconds) else {
                 throw latency.error("the latency is too long", "choose at most \(Limits.cityDistance.upperBound)ms")
             }
@@ -142,7 +144,7 @@ package enum ScenarioFile {
         load.mix = try block["mix"]?.choice("mix", of: ["transfers", "clearing"]) ?? load.mix
         load.credits = try block["credits"]?.choice("credits", of: ["mix", "inside", "across"]) ?? load.credits
         load.authorise = try block["authorise"]?.choice("authorise", of: ["mix", "always", "never"]) ?? load.authorise
-        load.warmUp = try block["warmUp"]?.seconds("warmUp") ?? load.warmUp
+        load.warmUp = try block["warmUp"]?.seconds("warmUp", mayBeZero: true) ?? load.warmUp
         load.steady = try block["steady"]?.seconds("steady") ?? load.steady
         load.seconds = try block["for"]?.seconds("for")
         if let until = block["until"], case let seconds = try until.seconds("until") {
@@ -214,11 +216,11 @@ extension YAMLValue {
     }
 
     /// Reads a time such as `800ms`, `5s` or `2m`. The result has whole milliseconds.
-    func seconds(_ what: String) throws(ConfigurationError) -> Double {
+    func seconds(_ what: String, mayBeZero: Bool = false) throws(ConfigurationError) -> Double {
         let text = try text(what)
-        let seconds = Double(seconds: text)?.rounded(places: 3) ?? 0
-        guard seconds > 0 else {
-            throw error("\(what) is '\(text)'", "give a time above zero with its unit, as in 800ms, 5s or 2m")
+        guard let seconds = Double(seconds: text)?.rounded(places: 3), seconds > 0 || mayBeZero else {
+            let time = mayBeZero ? "a time" : "a time above zero"
+            throw error("\(what) is '\(text)'", "give \(time) with its unit, as in 800ms, 5s or 2m")
         }
         return seconds
     }

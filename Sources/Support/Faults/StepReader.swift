@@ -64,7 +64,7 @@ struct StepReader {
             guard case .after = begins else {
                 throw wait.error("'wait' cannot go with 'at'", "leave it out: only 'after' can have a 'wait'")
             }
-            step.wait = try wait.seconds("wait")
+            step.wait = try wait.seconds("wait", mayBeZero: true)
         }
         for repetition in try repetitions(of: step, block) { try add(repetition, value) }
     }

@@ -29,14 +29,14 @@ package func hoursAndMinutes(_ minutes: some BinaryInteger) -> String {
 }
 
 extension Double {
-    /// Reads a time with its unit, as seconds: `500ms`, `30s`, `5m` or `1h`. `nil` = the text is no such time, or the
+    /// Reads a time with its unit, as seconds: `0ms`, `30s`, `5m` or `1h`. `nil` = the text is no such time, or the
     /// time is longer than 10 million seconds. So the callers can count it in nanoseconds.
     package init?(seconds text: String) {
         let units: [(name: String, seconds: Double)] = [("ms", 0.001), ("s", 1), ("m", 60), ("h", 3_600)]
         guard let unit = units.first(where: { text.hasSuffix($0.name) }) else { return nil }
         guard let value = Double(text.dropLast(unit.name.count)) else { return nil }
         let seconds = value * unit.seconds
-        guard seconds > 0, seconds <= 1e7 else { return nil }
+        guard seconds.sign == .plus, seconds <= 1e7 else { return nil }
         self = seconds
     }
 }

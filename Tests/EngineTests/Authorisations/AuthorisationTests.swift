@@ -112,6 +112,29 @@ struct AuthorisationTests {
         }
     }
 
+    @Test("hold a query that waits until their response, and no longer than a client bears silence")
+    func waitingQuery() throws {
+        let request = debit(1)
+        #expect(scenario.decide(request)?.outcome == .reserved)
+        let client = TestClient([.participant(institution)])
+        cluster.connect(client, to: try #require(cluster.leader(of: shard)))
+        func query(_ number: UInt64) {
+            var writer = WireWriter()
+            Query(shard: shard, ids: [request.id], waits: true).encode(request: number, into: &writer)
+            cluster.send(writer.bytes, from: client)
+            cluster.run(milliseconds: 20)
+        }
+        query(1)
+        #expect(client.decisions[1] == nil)
+        cluster.run(milliseconds: 80)
+        #expect(client.decisions[1]?.first?.outcome == .reserved)
+        query(2)
+        #expect(try send(request.accepting, as: payer).decision?.outcome == .accepted)
+        #expect(client.decisions[2]?.first?.outcome == .accepted)
+        query(3)
+        #expect(client.decisions[3]?.first?.outcome == .accepted)
+    }
+
     @Test("are never ended by a client in the shard's name")
     func forgedTimeout() {
         let request = debit(1)

@@ -112,6 +112,14 @@ struct AgreementShow: AsyncParsableCommand {
 struct AgreementChoice: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The agreement's number, as 'suanpan agreement show' has it.") var number: UInt64
+    @OptionGroup var output: OutputOptions
+
+    private struct Result: Output {
+        let agreement: UInt64
+        let status: String
+
+        var text: String { "agreement \(agreement) is \(status)" }
+    }
 
     static func examples(of command: String) -> String {
         """
@@ -134,7 +142,7 @@ struct AgreementChoice: ParsableArguments {
                     + "cluster once a second: then run the command again")
         }
         try book.change(agreement, to: status)
-        Terminal.out("agreement \(number) is \(status.rawValue)")
+        output.render(Result(agreement: number, status: status.rawValue))
     }
 }
 

@@ -1,6 +1,7 @@
 import ArgumentParser
 import SuanpanClearingModel
 import SuanpanCommandSupport
+import SuanpanGatewayModel
 import SuanpanText
 import SuanpanWorkload
 
@@ -28,7 +29,7 @@ struct AgreementSign: PaymentRetry {
     @Option(help: "The largest amount of a later payment, as in 500.00 (default: no limit).") var maximum: MoneyOption?
     @Option(help: "The last day of the agreement, as in 20271231 (default: it has no end).") var until: BusinessDay?
     @Option(help: "The ISO 4217 code, as in CNY (default: the debtor's currency).") var currency: CurrencyOption?
-    @Option(help: "To try again: the id of the signing, as the first try has shown it.") var id: TransactionID?
+    @Option(help: "To try again: the id of the signing, as the first try has shown it.") var id: PaymentID?
     @Option(in: DurationOption.waits, help: "How long to wait for the bank's response, as in 5s.")
     var wait = DurationOption(seconds: 10)
     @OptionGroup var options: PaymentOptions
@@ -53,7 +54,7 @@ struct AgreementSign: PaymentRetry {
         signing.debtorAccount = try account?.token(at: debtor, in: workspace) ?? 0
         let plan = "signing an agreement" + (amount == 0 ? "" : ", and paying \(signing.money)")
         let report = try await options.payOnce(
-            signing, plan, with: client, isRepeated: isRepeated, wait: wait.duration,
+            signing, as: self.id, plan, with: client, isRepeated: isRepeated, wait: wait.duration,
             hint: "Ctrl-C ends the wait, not the signing")
         guard report.outcome == .accepted else { return try options.finish(report) }
         // Only the record of the bank's approval has the number. The outcome is known, so no error may hide it.

@@ -136,6 +136,7 @@ struct ClusterUnpause: AsyncParsableCommand {
               suanpan cluster unpause 3
             """)
     @OptionGroup var options: TargetOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = options.workspace
@@ -144,7 +145,7 @@ struct ClusterUnpause: AsyncParsableCommand {
             throw Failure(
                 .noSuchTarget, "nothing unpaused: no node of '\(options.target)' runs (see 'suanpan cluster status')")
         }
-        Terminal.say("unpaused: \(nodes.named)")
+        output.render(["nodes": nodes], text: "unpaused: \(nodes.named)")
     }
 }
 
@@ -165,6 +166,7 @@ struct ClusterRestart: AsyncParsableCommand {
     @OptionGroup var options: TargetOptions
     @Flag(help: "Enable the injection of network, disk and clock faults.") var allowFaults = false
     @Flag(help: "Delete the data of one node before it starts.") var wipe = false
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = options.workspace
@@ -177,29 +179,32 @@ struct ClusterRestart: AsyncParsableCommand {
                 throw Failure.usage("this cluster has no banks of its own: 'suanpan simulate bank' simulates some")
             }
             try await supervisor.start(.banks())
-            return Terminal.say("restarted: the simulated banks")
+            return output.render(["processes": ["banks"]], text: "restarted: the simulated banks")
         }
         guard options.target != "cards" else {
             guard try workspace.cards() != nil, workspace.admin.processes != nil else {
                 throw Failure.usage("this cluster has no card link of its own: 'suanpan gateway card-link' runs one")
             }
             for child in [Child.issuer, .cardLink] { try await supervisor.start(child) }
-            return Terminal.say("restarted: the card link and the simulated issuer")
+            return output.render(
+                ["processes": [Child.issuer.name, Child.cardLink.name]],
+                text: "restarted: the card link and the simulated issuer")
         }
         guard options.target != "gateways" else {
             let numbers = try workspace.admin.processes == nil ? [] : workspace.supervisedGateways()
             guard !numbers.isEmpty else { throw Failure.noGateways }
             for number in numbers { try await supervisor.start(.gateway(number)) }
-            return Terminal.say("restarted: \(numbers.count.counted("gateway"))")
+            return output.render(["gateways": numbers], text: "restarted: \(numbers.count.counted("gateway"))")
         }
         let nodes = try await options.nodes()
         if allowFaults { try workspace.allowFaults() }
         if wipe {
             try await untilInterrupted { try await supervisor.wipe(nodes[0]) }
-            return Terminal.say("restarted on an empty disk: \(nodes.named). Its shards refill it")
+            return output.render(
+                ["nodes": nodes], text: "restarted on an empty disk: \(nodes.named). Its shards refill it")
         }
         let started = try await untilInterrupted { try await supervisor.restart(nodes) }
-        Terminal.say("restarted: \(started.isEmpty ? "no node" : started.named)")
+        output.render(["nodes": started], text: "restarted: \(started.isEmpty ? "no node" : started.named)")
     }
 }
 
@@ -213,12 +218,13 @@ struct ClusterDown: AsyncParsableCommand {
               suanpan cluster down
             """)
     @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = location.workspace
         guard try workspace.admin.processes?.nodes() != nil else {
             try workspace.requireNodesHere()
-            return Terminal.say("no node was running")
+            return output.render(["wasRunning": false], text: "no node was running")
         }
         do {
             let killed = try await resumable { try await SupervisorClient(workspace).down() }
@@ -226,7 +232,7 @@ struct ClusterDown: AsyncParsableCommand {
         } catch let failure as Failure where failure.code == .notRunning {
             // Another command has been faster.
         }
-        Terminal.say("all nodes stopped; 'suanpan cluster up' starts them again")
+        output.render(["wasRunning": true], text: "all nodes stopped; 'suanpan cluster up' starts them again")
     }
 }
 
@@ -239,10 +245,11 @@ struct ClusterPurge: AsyncParsableCommand {
               suanpan cluster purge
             """)
     @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = location.workspace
         try await workspace.purge()
-        Terminal.say("removed the cluster in \(workspace.root)")
+        output.render(["workspace": workspace.root], text: "removed the cluster in \(workspace.root)")
     }
 }

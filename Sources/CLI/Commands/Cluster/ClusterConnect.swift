@@ -22,14 +22,16 @@ struct ClusterConnect: AsyncParsableCommand {
         help: "The folder with ca.pem, operator.pem and operator.key. The workspace links to it.",
         completion: .directory)
     var certificates: String
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = location.workspace
         let lock = try await WorkspaceLock(workspace, makesFolder: true)
         defer { lock.release() }
         let topology = try await workspace.connect(to: seed, certificates: certificates)
-        Terminal.say(
-            "connected to cluster \(topology.cluster), which has \(topology.nodes.count.counted("node")): "
+        output.render(
+            ["cluster": "\(topology.cluster)", "workspace": workspace.root],
+            text: "connected to cluster \(topology.cluster), which has \(topology.nodes.count.counted("node")): "
                 + "'suanpan cluster status' shows it")
     }
 }

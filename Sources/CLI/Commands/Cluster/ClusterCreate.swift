@@ -21,6 +21,7 @@ struct ClusterCreate: AsyncParsableCommand {
 
     @OptionGroup var location: WorkspaceOptions
     @OptionGroup var cluster: NewClusterOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let request = try cluster.request()
@@ -30,7 +31,9 @@ struct ClusterCreate: AsyncParsableCommand {
             workspace.admin.processes == nil
             ? "docs/operating/deployment.md says what to copy to which machine, and how to found it"
             : "'suanpan cluster up' starts it"
-        Terminal.say("the cluster's files are in \(workspace.root). \(next)")
+        output.render(
+            ["cluster": "\(try workspace.state().cluster)", "workspace": workspace.root],
+            text: "the cluster's files are in \(workspace.root). \(next)")
     }
 }
 
@@ -43,10 +46,26 @@ struct ClusterValidate: ParsableCommand {
             """)
 
     @OptionGroup var cluster: NewClusterOptions
+    @OptionGroup var output: OutputOptions
+
+    private struct Result: Encodable {
+        struct Node: Encodable {
+            let id: NodeID
+            let city, dataCentre, address: String
+        }
+
+        let nodes: [Node]
+        let shards, replicas: Int
+    }
 
     func run() throws {
         let topology = try cluster.request().topology()
-        Terminal.say(topology.summary)
+        let nodes = topology.nodes.map {
+            Result.Node(id: $0.id, city: $0.city, dataCentre: $0.dataCentre, address: $0.address)
+        }
+        output.render(
+            Result(nodes: nodes, shards: topology.shardCount, replicas: topology.placements[0].nodes.count),
+            text: topology.summary)
         if let warning = topology.warning { Terminal.note("warning: \(warning)") }
     }
 }

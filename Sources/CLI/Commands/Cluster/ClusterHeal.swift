@@ -17,40 +17,41 @@ struct ClusterFaults: AsyncParsableCommand {
 
     func run() async throws {
         _ = try location.workspace.state()
-        let faults = try await SupervisorClient(location.workspace).faults().map(Row.init)
+        let faults = try await SupervisorClient(location.workspace).faults().map(FaultRow.init)
         let table = Table(["number", "since (UTC)", "ends", "fault"], rows: faults.map(\.cells))
         output.render(faults, text: faults.isEmpty ? "no injected faults" : table.text)
     }
+}
 
-    private struct Row: Encodable {
-        let number: Int
-        let kind: Fault.Kind
-        let nodes: [NodeID]
-        let text: String
-        let way: String
-        let since: WallTime
-        let until: WallTime?
-        /// The process with which the fault ends.
-        let process: Int32?
+/// A fault as all commands print it.
+struct FaultRow: Encodable {
+    let number: Int
+    let kind: Fault.Kind
+    let nodes: [NodeID]
+    let text: String
+    let way: String
+    let since: WallTime
+    let until: WallTime?
+    /// The process with which the fault ends.
+    let process: Int32?
 
-        init(_ fault: ActiveFault) {
-            number = fault.number
-            kind = fault.kind
-            nodes = fault.nodes
-            text = fault.text
-            way = fault.way
-            since = fault.since
-            until = fault.until
-            process = fault.keeper
-        }
+    init(_ fault: ActiveFault) {
+        number = fault.number
+        kind = fault.kind
+        nodes = fault.nodes
+        text = fault.text
+        way = fault.way
+        since = fault.since
+        until = fault.until
+        process = fault.keeper
+    }
 
-        var cells: [String] {
-            let end = until.map { "at \($0.timeOfDay.dropLast(4))" }
-            return [
-                "\(number)", "\(since.date) \(since.timeOfDay.dropLast(4))",
-                end ?? process.map { "with process \($0)" } ?? "by cluster heal", text,
-            ]
-        }
+    var cells: [String] {
+        let end = until.map { "at \($0.timeOfDay.dropLast(4))" }
+        return [
+            "\(number)", "\(since.date) \(since.timeOfDay.dropLast(4))",
+            end ?? process.map { "with process \($0)" } ?? "by cluster heal", text,
+        ]
     }
 }
 
@@ -66,10 +67,11 @@ struct ClusterHeal: AsyncParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "Numbers from 'cluster faults' (default: all).") var numbers: [Int] = []
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let ended = try await SupervisorClient.noting(location.workspace).heal(numbers)
-        if ended.isEmpty { Terminal.out("no injected faults") }
-        for fault in ended { Terminal.out("ended: \(fault.text)") }
+        let text = ended.map { "ended: \($0.text)" }.joined(separator: "\n")
+        output.render(ended.map(FaultRow.init), text: ended.isEmpty ? "no injected faults" : text)
     }
 }

@@ -22,6 +22,7 @@ struct ClusterInit: AsyncParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "How long to wait for each node.") var timeout = DurationOption(seconds: 30)
+    @OptionGroup var output: OutputOptions
 
     private var workspace: Workspace { location.workspace }
 
@@ -44,7 +45,8 @@ struct ClusterInit: AsyncParsableCommand {
                     + "by itself. If all disks are lost, 'cluster restore' goes on from a backup, and "
                     + "'suanpan cluster create' makes a new cluster with another id")
         }
-        Terminal.say("founded cluster \(try workspace.state().cluster): 'suanpan cluster status' shows it")
+        let cluster = try workspace.state().cluster
+        output.render(["cluster": "\(cluster)"], text: "founded cluster \(cluster): 'suanpan cluster status' shows it")
     }
 }
 
@@ -66,6 +68,7 @@ struct ClusterRestore: AsyncParsableCommand {
     @Flag(help: "Restore, and lose what was decided after the backup's end.") var acceptLoss = false
     @Option(help: "On several machines: a node that does not come back.") var lost: [NodeID] = []
     @Option(help: "On this machine: a new base port, as for 'cluster up'.") var ports: UInt16?
+    @OptionGroup var output: OutputOptions
 
     private var workspace: Workspace { location.workspace }
 
@@ -90,7 +93,7 @@ struct ClusterRestore: AsyncParsableCommand {
             try? await supervisor.awaitHealth(timeout: timeout.duration)
             _ = try await supervisor.stopAll()
         }
-        Terminal.say("the nodes are stopped again: 'suanpan cluster up' starts the cluster")
+        output.remark("the nodes are stopped again: 'suanpan cluster up' starts the cluster")
     }
 
     private func restoreNow() async throws {
@@ -112,7 +115,8 @@ struct ClusterRestore: AsyncParsableCommand {
         recoverer.lost = lost
         recoverer.progress = { Terminal.note($0) }
         let done = try await recoverer.run { plan in
-            Terminal.say(RecoveryPreview(plan).text)
+            let preview = RecoveryPreview(plan)
+            output.render(preview, text: preview.text)
             guard acceptLoss else {
                 throw Failure(
                     .notConfirmed,
@@ -121,6 +125,6 @@ struct ClusterRestore: AsyncParsableCommand {
             }
         }
         try workspace.noteRestored()
-        try done?.nextSteps(in: workspace).forEach { Terminal.say($0) }
+        try done?.nextSteps(in: workspace).forEach(output.remark)
     }
 }

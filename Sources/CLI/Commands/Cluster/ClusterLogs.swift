@@ -24,6 +24,7 @@ struct ClusterLogs: AsyncParsableCommand {
     var target = "all"
     @Flag(help: "Print new lines until Ctrl-C, across restarts.") var follow = false
     @Option(in: 0...1_000_000, help: "How many of the last lines of each node.") var lines = 20
+    @Flag(help: "Print a line of JSON for each line: its source, time and text.") var json = false
 
     func run() async throws {
         let workspace = location.workspace
@@ -35,8 +36,8 @@ struct ClusterLogs: AsyncParsableCommand {
         let gateways = ["all", "gateways"].contains(target) ? try workspace.supervisedGateways() : []
         if nodes.isEmpty, gateways.isEmpty { throw Failure.noGateways }
         var logs = NodeLogs(nodes, gateways: gateways, of: workspace.admin, lines: lines)
-        let text = await logs.next()
-        if !text.isEmpty { Terminal.out(text) }
+        let text = await logs.next(asJSON: json)
+        if !text.isEmpty { Terminal.out(lines: Array(text.utf8)) }
         for (node, error) in logs.silent {
             Terminal.note("node \(node) sent no log: \(error). On its machine: journalctl -u suanpan-node@\(node)")
         }
@@ -46,8 +47,8 @@ struct ClusterLogs: AsyncParsableCommand {
             guard (try? await Task.sleep(for: .milliseconds(100))) != nil else {
                 throw ExitCode(ExitStatus.interrupted)
             }
-            let text = await logs.next()
-            if !text.isEmpty { Terminal.out(text) }
+            let text = await logs.next(asJSON: json)
+            if !text.isEmpty { Terminal.out(lines: Array(text.utf8)) }
         }
     }
 }

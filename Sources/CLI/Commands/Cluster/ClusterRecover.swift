@@ -56,17 +56,14 @@ struct ClusterRecover: AsyncParsableCommand {
             }
             guard let done else {
                 if output.json { output.render(RecoveryPreview(), text: "") }
-                report("every shard has a leader: there is nothing to recover")
+                output.remark("every shard has a leader: there is nothing to recover")
                 let stopped = try workspace.admin.stoppedWithData()
                 guard !stopped.isEmpty else { return }
-                return report("stopped nodes start with 'suanpan cluster restart \(stopped.target)'")
+                return output.remark("stopped nodes start with 'suanpan cluster restart \(stopped.target)'")
             }
-            try done.nextSteps(in: workspace).forEach(report)
+            try done.nextSteps(in: workspace).forEach(output.remark)
         }
     }
-
-    /// With `--json`, standard output has only the JSON.
-    private func report(_ text: String) { output.json ? Terminal.note(text) : Terminal.say(text) }
 }
 
 struct PayWithoutDirectory: AsyncParsableCommand {
@@ -79,6 +76,7 @@ struct PayWithoutDirectory: AsyncParsableCommand {
             """)
 
     @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = location.workspace
@@ -91,8 +89,9 @@ struct PayWithoutDirectory: AsyncParsableCommand {
             }
             if reply.result == .started { released.append(shard) }
         }
-        Terminal.say(
-            released.isEmpty
+        output.render(
+            ["shards": released],
+            text: released.isEmpty
                 ? "no shard with a leader waits for the directory"
                 : "payments go on in \(released.named), and may miss the last suspensions and blocks")
     }

@@ -5,12 +5,13 @@ import SuanpanFaults
 import SuanpanSupervisor
 import SuanpanWorkspace
 
-/// How long a fault lasts. The commands that inject faults share it.
+/// How long a fault lasts, and how it is printed. The commands that inject faults share it.
 struct FaultOptions: ParsableArguments {
     @Option(
         name: .customLong("for"),
         help: "End the fault after this duration, as in 10s, or at Ctrl-C (default: wait for 'cluster heal').")
     var duration: DurationOption?
+    @OptionGroup var output: OutputOptions
 
     /// With a duration, waits for it, and then ends the fault. If this command is killed, the supervisor ends it.
     func inject(_ fault: Fault, in workspace: Workspace) async throws {
@@ -22,7 +23,8 @@ struct FaultOptions: ParsableArguments {
         }
         try await Supervisor.visit(workspace) { supervisor in
             guard duration == nil else { return try await inject(fault, supervisor) }
-            Terminal.say("done: \(try await supervisor.inject(fault).text). Only a service manager starts it again")
+            let done = try await supervisor.inject(fault)
+            output.render(FaultRow(done), text: "done: \(done.text). Only a service manager starts it again")
         }
     }
 
@@ -33,8 +35,9 @@ struct FaultOptions: ParsableArguments {
         if let warning = try await status.warning(of: supervisor.preview(fault)) { Terminal.note(warning) }
         guard let duration else {
             let begun = try await supervisor.inject(fault)
-            return Terminal.say(
-                "fault \(begun.number) is active: \(begun.text). 'suanpan cluster heal \(begun.number)' ends it")
+            return output.render(
+                FaultRow(begun),
+                text: "fault \(begun.number) is active: \(begun.text). 'suanpan cluster heal \(begun.number)' ends it")
         }
         try await untilInterrupted {
             let begun = try await supervisor.inject(fault, for: duration.duration, endsWithCaller: true)
@@ -44,7 +47,7 @@ struct FaultOptions: ParsableArguments {
             if try await supervisor.faults().contains(where: { $0.since == begun.since }) {
                 try await supervisor.end(begun)
             }
-            Terminal.say("ended: \(begun.text)")
+            output.render(FaultRow(begun), text: "ended: \(begun.text)")
             if Task.isCancelled { throw ExitCode(ExitStatus.interrupted) }
         }
     }

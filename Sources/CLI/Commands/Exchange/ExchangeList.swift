@@ -3,6 +3,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFX
+import SuanpanGatewayModel
 import SuanpanText
 import SuanpanWorkspace
 
@@ -112,7 +113,7 @@ struct ResolveRefund: ParsableCommand {
 
     @OptionGroup var options: ResolveOptions
 
-    func run() throws { try options.resolve { book, today in try book.repay(options.id, on: today) } }
+    func run() throws { try options.resolve { book, today in try book.repay(options.id.transaction, on: today) } }
 }
 
 struct ResolveClose: ParsableCommand {
@@ -127,12 +128,13 @@ struct ResolveClose: ParsableCommand {
 
     @OptionGroup var options: ResolveOptions
 
-    func run() throws { try options.resolve { book, _ in try book.close(options.id) } }
+    func run() throws { try options.resolve { book, _ in try book.close(options.id.transaction) } }
 }
 
 struct ResolveOptions: ParsableArguments {
-    @Argument(help: "The id that 'suanpan exchange list' shows.") var id: TransactionID
+    @Argument(help: "The id that 'suanpan exchange list' shows.") var id: PaymentID
     @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var output: OutputOptions
 
     func resolve(_ change: (ExchangeBook, _ today: BusinessDay) throws -> Void) throws {
         let file = try location.workspace.exchangeFile()
@@ -144,8 +146,10 @@ struct ResolveOptions: ParsableArguments {
         } catch let refusal as ExchangeBook.Refusal {
             throw Failure(.notAllowed, "\(refusal)")
         }
-        let state = try file.exchange(id)?.state
-        Terminal.out("\(id): " + (state == .owed ? "the provider refunds it now" : state.map { "\($0)" } ?? "closed"))
+        let state = try file.exchange(id.transaction)?.state
+        let name = state.map { "\($0)" } ?? "closed"
+        output.render(
+            ["id": "\(id)", "state": name], text: "\(id): " + (state == .owed ? "the provider refunds it now" : name))
     }
 }
 

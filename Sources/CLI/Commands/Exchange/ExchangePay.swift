@@ -2,6 +2,7 @@ import ArgumentParser
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
+import SuanpanGatewayModel
 import SuanpanWorkspace
 
 struct ExchangePay: PaymentRetry {
@@ -32,7 +33,7 @@ struct ExchangePay: PaymentRetry {
     var instructing: ParticipantOption?
     @Option(help: "What the payer pays, as in 11.36 (default: the quote).") var sourceAmount: MoneyOption?
     @Option(help: "Its ISO 4217 code, as in EUR (default: the debtor's currency).") var sourceCurrency: CurrencyOption?
-    @Option(help: "To try again: the id of the source leg, as the first try has shown it.") var id: TransactionID?
+    @Option(help: "To try again: the id of the source leg, as the first try has shown it.") var id: PaymentID?
     @OptionGroup var options: PaymentOptions
 
     var isRepeated: Bool { id != nil }

@@ -4,6 +4,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFiles
+import SuanpanGatewayModel
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkspace
@@ -110,10 +111,10 @@ struct CardLinkClose: ParsableCommand {
               suanpan gateway card-link close 3006-1-20261123-7 || echo "no such row"
             """)
 
-    @Argument(help: "The id of an unresolved row.") var id: TransactionID
+    @Argument(help: "The id of an unresolved row.") var id: PaymentID
     @OptionGroup var options: CardFileOptions
 
-    func run() throws { try options.show { try $0.resolve(id, reverses: false) } }
+    func run() throws { try options.show { try $0.resolve(id.transaction, reverses: false) } }
 }
 
 struct CardLinkReverse: ParsableCommand {
@@ -124,10 +125,10 @@ struct CardLinkReverse: ParsableCommand {
               suanpan gateway card-link reverse 3006-1-20261123-7 || echo "no such row"
             """)
 
-    @Argument(help: "The id of an unresolved row.") var id: TransactionID
+    @Argument(help: "The id of an unresolved row.") var id: PaymentID
     @OptionGroup var options: CardFileOptions
 
-    func run() throws { try options.show { try $0.resolve(id, reverses: true) } }
+    func run() throws { try options.show { try $0.resolve(id.transaction, reverses: true) } }
 }
 
 struct CardLinkCloseGap: ParsableCommand {

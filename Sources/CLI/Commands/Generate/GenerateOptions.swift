@@ -32,6 +32,7 @@ struct GenerateOptions: ParsableArguments {
         name: .shortAndLong, help: "The folder for the new files (default: one such as ./systemd).",
         completion: .directory)
     var output: String?
+    @OptionGroup var format: OutputOptions
 
     /// The topology file, as error messages name it.
     var file: String { topology ?? location.workspace.topologyFile }
@@ -65,5 +66,6 @@ struct GenerateOptions: ParsableArguments {
             try FileStore.replace(path, with: file.text)
             Terminal.note("written: \(path)")
         }
+        if format.json { format.render(["files": files.map { "\(folder)/\($0.name)" }], text: "") }
     }
 }

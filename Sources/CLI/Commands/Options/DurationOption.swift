@@ -13,7 +13,7 @@ struct DurationOption: ExpressibleByArgument, CustomStringConvertible, Comparabl
     }
 
     init?(argument: String) {
-        guard let seconds = ["0", "0s"].contains(argument) ? 0 : LoadPlan.seconds(argument) else { return nil }
+        guard let seconds = LoadPlan.seconds(argument) else { return nil }
         self.seconds = seconds
         description = argument
     }

@@ -3,14 +3,7 @@ import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanGatewayModel
 
-extension TransactionID: ExpressibleByArgument {
-    public init?(argument: String) { self.init(argument) }
-
-    /// The syntax of an id, for the help of an option, which the argument parser also shows after a wrong value.
-    static let form = "DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE, as in 104-7-20261123-42"
-}
-
-/// The id of a payment that exists. It may have come through a gateway, with a text as its reference.
+/// Every command takes ids as a gateway does: with a number or a text as the reference.
 extension PaymentID: ExpressibleByArgument {
     package init?(argument: String) { self.init(argument) }
 

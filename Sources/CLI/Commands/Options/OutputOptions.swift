@@ -17,4 +17,7 @@ struct OutputOptions: ParsableArguments {
     func render(_ result: some Encodable, text: @autoclosure () -> String) {
         if json { Terminal.out(lines: JSON.bytes(result) + [UInt8(ascii: "\n")]) } else { Terminal.say(text()) }
     }
+
+    /// Prints a sentence besides the result. With `--json`, standard output has only the JSON.
+    func remark(_ text: String) { json ? Terminal.note(text) : Terminal.say(text) }
 }

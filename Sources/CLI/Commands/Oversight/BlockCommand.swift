@@ -54,11 +54,12 @@ struct BlockAdd: AsyncParsableCommand {
             """)
     @OptionGroup var target: BlockedAccountOptions
     @Option(help: "What the block stops.") var scope = BlockScope.both
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let block = try await target.block(scope.scope)
         Terminal.note("blocking token \(Int64(bitPattern: block.account)) at participant \(block.participant)")
-        try await target.location.workspace.apply([.block(block)])
+        try await target.location.workspace.apply([.block(block)], output)
     }
 }
 
@@ -70,6 +71,7 @@ struct BlockRemove: AsyncParsableCommand {
               suanpan oversight block remove 17 --account 0099887766
             """)
     @OptionGroup var target: BlockedAccountOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = target.location.workspace
@@ -81,7 +83,7 @@ struct BlockRemove: AsyncParsableCommand {
         guard present.contains(where: { $0.participant == change.participant && $0.account == change.account }) else {
             throw Failure(.notFound, "this account is not blocked: 'suanpan oversight block list' shows those that are")
         }
-        try await workspace.apply([.block(change)])
+        try await workspace.apply([.block(change)], output)
     }
 }
 
@@ -136,6 +138,7 @@ struct BlockImport: AsyncParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The CSV file.", completion: .file(extensions: ["csv"])) var file: String
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = location.workspace
@@ -148,9 +151,10 @@ struct BlockImport: AsyncParsableCommand {
             throw Failure(.unknownParticipant, "\(file): there is no participant \(unknown). Nothing was imported")
         }
         let lifted = blocks.filter { $0.scope == .lifted }
-        Terminal.out("\((blocks.count - lifted.count).counted("block")) to set, \(lifted.count.grouped) to lift")
-        if blocks.isEmpty { return }
+        let summary = "\((blocks.count - lifted.count).counted("block")) to set, \(lifted.count.grouped) to lift"
+        if blocks.isEmpty { return output.render(DirectoryResult(), text: summary) }
+        output.remark(summary)
         // Lifted blocks make room for the others.
-        try await workspace.apply((lifted + blocks.filter { $0.scope != .lifted }).map { .block($0) })
+        try await workspace.apply((lifted + blocks.filter { $0.scope != .lifted }).map { .block($0) }, output)
     }
 }

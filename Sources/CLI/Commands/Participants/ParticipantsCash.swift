@@ -57,6 +57,13 @@ struct CashOptions: ParsableArguments {
     @Argument(help: "The amount, with all decimals of its currency, as in 1000.00.") var amount: MoneyOption
     @Option(help: "The ISO 4217 code, as in CNY (default: the participant's currency).") var currency: CurrencyOption?
     @Option(help: "Continue this interrupted transfer. It is booked only once.") var transfer: UInt64?
+    @OptionGroup var output: OutputOptions
+
+    private struct Result: Encodable {
+        let participant: ParticipantID
+        let transfer, amount: UInt64
+        let currency: UInt16
+    }
 
     func run(isWithdrawal: Bool) async throws {
         if let currency { _ = try amount.minorUnits(in: currency.number, flag: "amount") }
@@ -106,8 +113,9 @@ struct CashOptions: ParsableArguments {
             throw Failure(.outcomeUnknown, "transfer \(transfer.number): \(reason(transfer, result))")
         case .ended(.accepted):
             let names = await ParticipantNames(of: [id], in: location.workspace)
-            Terminal.out(
-                "participant \(names.label(id)) has \(transfer.isWithdrawal ? "withdrawn" : "deposited") "
+            output.render(
+                Result(participant: id, transfer: transfer.number, amount: record.amount, currency: record.currency),
+                text: "participant \(names.label(id)) has \(transfer.isWithdrawal ? "withdrawn" : "deposited") "
                     + "\(record.money) (transfer \(transfer.number))")
         case .ended(let outcome):
             // The ledger has rejected the transfer, also if it does not say now what the participant has.

@@ -25,14 +25,25 @@ struct ParticipantsCommand: ParsableCommand {
         ])
 }
 
+/// What a command has changed in the directory.
+struct DirectoryResult: Encodable {
+    /// The directory's version with the changes; `nil` = nothing was sent.
+    var directoryVersion: DirectoryVersion?
+    /// Whether every shard uses the changes.
+    var isApplied = false
+    /// Of an import: how the file differs from the directory.
+    var differences: [String]?
+}
+
 extension Workspace {
     /// Sends changes, and waits until every shard uses them. Once the directory has them, the command has succeeded.
-    func apply(_ changes: [DirectoryChange]) async throws {
+    func apply(_ changes: [DirectoryChange], differences: [String]? = nil, _ output: OutputOptions) async throws {
         let version = try await admin.change(changes)
-        guard let behind = try await admin.shards(behind: version) else {
-            return Terminal.out("changed, and applied by every shard (directory version \(version))")
-        }
-        Terminal.out("changed (directory version \(version))")
+        let behind = try await admin.shards(behind: version)
+        output.render(
+            DirectoryResult(directoryVersion: version, isApplied: behind == nil, differences: differences),
+            text: "changed\(behind == nil ? ", and applied by every shard" : "") (directory version \(version))")
+        guard let behind else { return }
         Terminal.note(
             "not yet in use in \(behind): a shard fetches the change once it has a leader. "
                 + "See 'suanpan cluster status'")
@@ -71,6 +82,7 @@ struct ParticipantsImport: AsyncParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The CSV file.", completion: .file(extensions: ["csv"])) var file: String
     @Flag(help: "Only show what would change.") var dryRun = false
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         var contents = try DirectoryFile(path: file) { try location.workspace.accountKey() }
@@ -90,12 +102,19 @@ struct ParticipantsImport: AsyncParsableCommand {
             existing: participants, permissions: permissions, merchants: Set(merchants.map(\.id)),
             profiles: profiles, in: try await client.send(ClusterRequest()).map.fixed)
         guard errors.isEmpty else { throw DirectoryFile.ImportError(file: file, errors: errors) }
-        Terminal.out(contents.differences(from: present).joined(separator: "\n"))
+        let differences = contents.differences(from: present)
+        if dryRun || !output.json {
+            output.render(DirectoryResult(differences: differences), text: differences.joined(separator: "\n"))
+        }
         if dryRun { return Terminal.note("nothing was imported, because of --dry-run") }
         // Merchants do not reach the shards.
-        guard contents.hasMerchants else { return try await workspace.apply(contents.changes) }
-        try await workspace.admin.change(contents.changes)
-        Terminal.out("imported \(contents.changes.count.counted("merchant"))")
+        guard contents.hasMerchants else {
+            return try await workspace.apply(contents.changes, differences: differences, output)
+        }
+        let version = try await workspace.admin.change(contents.changes)
+        output.render(
+            DirectoryResult(directoryVersion: version, isApplied: true, differences: differences),
+            text: "imported \(contents.changes.count.counted("merchant"))")
     }
 }
 
@@ -214,6 +233,7 @@ struct ParticipantsSet: AsyncParsableCommand {
         help: ArgumentHelp(
             "How long it may take to respond to an authorisation request, as in 2s.", valueName: "duration"))
     var responseTimeout: DurationOption?
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let changesParticipant = status != nil || netDebitCap != nil || responseTimeout != nil
@@ -236,7 +256,7 @@ struct ParticipantsSet: AsyncParsableCommand {
         }
         var changes: [DirectoryChange] = changesParticipant ? [.participant(changed)] : []
         if changesProfile { changes.append(.profile(try await profile(of: id, was: client.profile(of: id)))) }
-        try await workspace.apply(changes)
+        try await workspace.apply(changes, output)
         if changed.isInDefault {
             Terminal.note("participant \(id) stays in default until \(id.endDefaultCommand)")
         }
@@ -272,12 +292,14 @@ struct ParticipantsCertify: AsyncParsableCommand {
 
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The participant: its id, name, BIC or member id.") var participant: ParticipantOption
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = location.workspace
         let id = try await participant.entry(in: workspace).id
         try workspace.certificates.issue(participant: id, cluster: try workspace.topology().cluster)
-        Terminal.out("issued \(workspace.certificates.certificate(Certificates.name(of: id)))")
+        let path = workspace.certificates.certificate(Certificates.name(of: id))
+        output.render(["certificate": path], text: "issued \(path)")
     }
 }
 
@@ -292,9 +314,10 @@ struct ParticipantsEndDefault: AsyncParsableCommand {
 
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The participant: its id, name, BIC or member id.") var participant: ParticipantOption
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try await location.workspace.apply([.defaulted(participant.entry(in: location.workspace).id, false)])
+        try await location.workspace.apply([.defaulted(participant.entry(in: location.workspace).id, false)], output)
     }
 }
 

@@ -2,6 +2,7 @@ import ArgumentParser
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
+import SuanpanGatewayModel
 import SuanpanSettlement
 import SuanpanSupervisor
 import SuanpanText
@@ -42,7 +43,7 @@ struct ReservationOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The debtor: its id, name, BIC or member id.") var participant: ParticipantOption
     @Option(help: "Only the reservations that this participant has instructed.") var instructing: ParticipantOption?
-    @Option(help: "Only the reservation with this id.") var id: TransactionID?
+    @Option(help: "Only the reservation with this id.") var id: PaymentID?
     @Flag(help: "Print a line of JSON for each reservation.") var json = false
 
     func run(cancel: Bool) async throws {
@@ -51,7 +52,7 @@ struct ReservationOptions: ParsableArguments {
         let (reservations, currency) = try await openReservations(of: debtor)
         let open = reservations.filter {
             let found = $0.payment.id
-            return found == id ?? found && found.instructing == instructing ?? found.instructing
+            return found == id?.transaction ?? found && found.instructing == instructing ?? found.instructing
         }
         guard cancel else { return show(open, as: "reserved", in: currency) }
         let records = open.filter { $0.payment.authorisedBy == .creditor }.map(\.payment.cancelling)

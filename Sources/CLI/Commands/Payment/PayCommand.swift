@@ -42,8 +42,8 @@ struct PayCommand: PaymentRetry {
     var kind: InstructionKind?
     @Option(help: "For an agreementDebit: the number of the agreement. The bank checks it with --authorise.")
     var agreement: UInt64?
-    @Option(help: "Instead of --debtor and --instructing, the whole id: \(TransactionID.form).")
-    var id: TransactionID?
+    @Option(help: "Instead of --debtor and --instructing, the whole id: \(PaymentID.form).")
+    var id: PaymentID?
     @Option(help: "The payer's account. A bank that has a blocked account needs it.") var account: AccountOption?
     @Option(help: "Pay with a foreign card: its token, as in tok_visitor. The debtor is its card network.")
     var card: String?
@@ -73,11 +73,11 @@ struct PayCommand: PaymentRetry {
         let workspace = options.workspace
         let debtor = try await debtor?.id(in: workspace, flag: "--debtor")
         let creditor = try await creditor?.id(in: workspace, flag: "--creditor")
-        guard let debtor = id?.debtor ?? debtor, let creditor, let amount else {
+        guard let debtor = id?.transaction.debtor ?? debtor, let creditor, let amount else {
             throw Failure.usage("missing: \(missing.joined(separator: ", "))\n\(Self.example)")
         }
         let named = try await instructing?.id(in: workspace, flag: "--instructing")
-        let instructing = id?.instructing ?? named ?? ParticipantID(1)
+        let instructing = id?.transaction.instructing ?? named ?? ParticipantID(1)
         let client = try options.client(of: instructing)
         defer { client.close() }
         let currency = try await options.currency(currency, of: debtor)
@@ -106,10 +106,10 @@ struct PayCommand: PaymentRetry {
         // A name may have moved since an earlier try, so a retry shows who it is.
         if id == nil || self.creditor?.text != "\(creditor)" {
             let route = await options.route(from: debtor, to: creditor)
-            Terminal.note("\(payment.id)  submitting \(payment.money), \(route)")
+            Terminal.note("\(id ?? PaymentID(payment.id))  submitting \(payment.money), \(route)")
         }
         let wait = wait?.duration ?? .seconds(card == nil ? 0 : 12)
-        try await options.finish(options.pay(payment, with: client, isRepeated: isRepeated, wait: wait))
+        try await options.finish(options.pay(payment, as: id, with: client, isRepeated: isRepeated, wait: wait))
     }
 
     private func checkOptions() throws(Failure) {

@@ -4,7 +4,9 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
+import SuanpanGatewayModel
 import SuanpanSupervisor
+import SuanpanText
 import SuanpanWorkspace
 
 /// What all commands that pay have in common: their options, and how they submit, wait and report.
@@ -45,22 +47,25 @@ struct PaymentOptions: ParsableArguments {
     /// Submits a payment. If it needs authorisation, waits for the response.
     ///
     /// - Parameters:
+    ///   - given: the id that the user has given, if any.
     ///   - isRepeated: whether this id may have been sent before.
     ///   - wait: how long to wait for the response. After that the payment is still `reserved`.
     ///   - hint: what Ctrl-C does meanwhile.
     func pay(
-        _ payment: Instruction, with client: SuanpanClient, isRepeated: Bool, wait: Duration,
+        _ payment: Instruction, as given: PaymentID?, with client: SuanpanClient, isRepeated: Bool, wait: Duration,
         hint: String = Self.usualHint
     ) async throws -> PaymentReport {
+        let id = given ?? PaymentID(payment.id)
+        let payment = id.naming(payment)
         let result = try await RecordResult {
             let first = try await client.submit(payment)
             guard first.outcome == .reserved, let authoriser = payment.authoriser else { return first }
             Terminal.note(
-                "\(payment.id)  awaiting authorisation by participant \(authoriser)" + (wait > .zero ? "; \(hint)" : "")
+                "\(id)  awaiting authorisation by participant \(authoriser)" + (wait > .zero ? "; \(hint)" : "")
             )
             return (try? await client.finalOutcome(of: payment.id, within: wait)) ?? first
         }
-        return PaymentReport(payment.id, result, to: payment.creditor, isRepeated: isRepeated, in: workspace)
+        return PaymentReport(id, result, to: payment.creditor, isRepeated: isRepeated, in: workspace)
     }
 
     /// The same for a payment that the user can type again with `--id`. Then it is paid only once.
@@ -69,20 +74,23 @@ struct PaymentOptions: ParsableArguments {
     ///   - plan: what the payment does, as in `submitting CNY 52.00, 17 → 2`.
     ///   - conflict: what to say if another payment has this id; `nil` = just that.
     func payOnce(
-        _ payment: Instruction, _ plan: String, with client: SuanpanClient, isRepeated: Bool, wait: Duration,
+        _ payment: Instruction, as given: PaymentID?, _ plan: String, with client: SuanpanClient, isRepeated: Bool,
+        wait: Duration,
         hint: String = Self.usualHint, conflict: String? = nil
     ) async throws -> PaymentReport {
+        let id = given ?? PaymentID(payment.id)
         // Ctrl-C may end the command at any time, so the user must know the id before the payment is sent.
-        Terminal.note("\(payment.id)  \(plan); to retry, give this --id")
-        let report = try await pay(payment, with: client, isRepeated: isRepeated, wait: wait, hint: hint)
+        Terminal.note("\(id)  \(plan); to retry, give this --id")
+        let report = try await pay(payment, as: id, with: client, isRepeated: isRepeated, wait: wait, hint: hint)
+        let word = id.description.shellWord
         if case .conflict = report.result {
             throw Failure(
                 .idConflict,
                 (conflict ?? "the first payment with this id was different")
-                    + ": 'suanpan payment \(payment.id)' shows its outcome")
+                    + ": 'suanpan payment \(word)' shows its outcome")
         }
         if report.result == .unknown {
-            Terminal.note("no reply in time: run the command again with --id \(payment.id), and nobody is paid twice")
+            Terminal.note("no reply in time: run the command again with --id \(word), and nobody is paid twice")
         }
         return report
     }
@@ -115,12 +123,23 @@ extension SuanpanClient {
     /// The id of a payment that the user can type again with `--id`. Then it is paid only once.
     ///
     /// - Parameter given: the id of the first try; `nil` = this is the first try, so it gets a new id.
-    func id(given: TransactionID?, debtor: ParticipantID, instructing: ParticipantID) async throws -> TransactionID {
+    func id(given: PaymentID?, debtor: ParticipantID, instructing: ParticipantID) async throws -> TransactionID {
         guard let given else { return try await newID(debtor: debtor, instructing: instructing) }
-        guard given.debtor == debtor, given.instructing == instructing else {
+        guard given.transaction.debtor == debtor, given.transaction.instructing == instructing else {
             throw Failure.usage(
                 "--id \(given): the id that the first try has shown begins with \(debtor)-\(instructing)-")
         }
-        return given
+        return given.transaction
+    }
+}
+
+extension PaymentReport {
+    /// A report that shows the id as the user has written it.
+    init(
+        _ id: PaymentID, _ result: RecordResult, to creditor: ParticipantID? = nil, isRepeated: Bool,
+        in workspace: Workspace
+    ) {
+        self.init(id.transaction, result, to: creditor, isRepeated: isRepeated, in: workspace)
+        name = id.description
     }
 }

@@ -14,7 +14,7 @@ import SuanpanWorkspace
 
 struct PaymentShow: PaymentRetry {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "Show a payment, its outcome, and what to do next.",
+        commandName: "show", abstract: "Show a payment, its outcome, its refunds, and what to do next.",
         discussion: """
             Its debtor, instructing participant and creditor may look too (--as). Others find nothing. A day \
             that the cluster no longer keeps is read from the archive, for the regulator only.
@@ -79,17 +79,18 @@ struct PaymentLookUp: ParsableArguments {
             }
             return voided ?? fetched!.decision
         }
-        if case .expired = result, viewer == nil, let line = await archived(id, client) {
+        let isExpired = result == .expired
+        if isExpired, viewer == nil, let line = await archived(id, client) {
             result = .decided(line.decision)
             fetched = FetchReply(line.decision, line.payment)
         }
         try payment.require(fetched?.payment)
-        let report = PaymentReport(id, result, to: fetched?.payment?.creditor, isRepeated: true, in: workspace)
+        let report = PaymentReport(payment, result, to: fetched?.payment?.creditor, isRepeated: true, in: workspace)
         guard case .decided(let decision) = result, decision.status != .notFound else {
             if case .decided = result, let viewer, viewer != id.debtor, viewer != id.instructing {
                 // The payment may be accepted, so the exit code must not be 1.
                 Terminal.note("participant \(viewer) sees only its own payments, and this id does not name it")
-                options.output.render(report, text: "\(id)  \(report.headline)")
+                options.output.render(report, text: "\(payment)  \(report.headline)")
                 throw ExitCode(ExitStatus.unknown)
             }
             return try options.finish(report)
@@ -102,11 +103,18 @@ struct PaymentLookUp: ParsableArguments {
             details.paidBy = try? await client.payment(insteadOf: id)?.description
         }
         if decision.outcome == .accepted { details.isSettled = try? await client.windows().settled >= decision.window }
+        var refunds: RefundList?
+        if let record = fetched?.payment {
+            refunds = await RefundList.of(PaymentNotification(decision, record), seenBy: viewer, client)
+        }
+        if isExpired, refunds != nil { await refunds?.add(archivedRefunds(of: id, client)) }
+        if let refunds { details.add(refunds) }
         let names = await ParticipantNames(of: options.output.json ? [] : details.parties, in: workspace)
         // Not every payment has money: a signing may only make an agreement. So this is about the window.
         let window = details.isSettled.map { "window \(decision.window) is \($0 ? "settled" : "not settled yet")" }
         let last = details.paidBy.map { "paid instead by \($0)" } ?? report.advice ?? window
-        let lines = ["\(payment)  \(report.headline)", details.text(names), last].compactMap { $0 }
+        let lines = ["\(payment)  \(report.headline)", details.text(names, adding: refunds?.facts ?? []), last]
+            .compactMap { $0 }
         try options.finish(report, adding: details, text: lines.joined(separator: "\n"))
     }
 
@@ -124,6 +132,17 @@ struct PaymentLookUp: ParsableArguments {
         }
     }
 
+    private func archivedRefunds(of id: TransactionID, _ client: SuanpanClient) async -> [PaymentNotification] {
+        var lines: [PaymentNotification] = []
+        do {
+            try await archive.fallback(for: client, in: options.workspace)?
+                .outcomes(where: "related_id = '\(id)'") { lines += $0 }
+        } catch {
+            Terminal.note("old refunds may be missing, because the archive cannot be read: \(error)")
+        }
+        return lines
+    }
+
     /// Whose certificate to use; `nil` = the regulator's. A participant's own workspace has only its own certificate.
     private func chosenViewer(of id: TransactionID, void: Bool) async throws -> ParticipantID? {
         let certificates = options.workspace.certificates
@@ -137,6 +156,12 @@ struct PaymentLookUp: ParsableArguments {
 
 /// What `suanpan payment` shows besides the outcome. A voided id has no body, and a creditor may not see every one.
 private struct PaymentDetails: Encodable {
+    struct Refund: Encodable {
+        let id: String
+        /// In minor units.
+        let amount: UInt64
+    }
+
     let debtor, instructing: ParticipantID
     var creditor, authoriser: ParticipantID?
     /// In minor units.
@@ -151,6 +176,10 @@ private struct PaymentDetails: Encodable {
     var isSettled: Bool?
     /// The payment that has paid for the purchase after this one had failed.
     var paidBy: String?
+    var refunds: [Refund]?
+    /// The sum of `refunds`.
+    var refunded: UInt64?
+    var areRefundsComplete: Bool?
 
     init(_ id: TransactionID, _ record: Instruction?, _ outcome: Outcome?) {
         debtor = id.debtor
@@ -181,17 +210,24 @@ private struct PaymentDetails: Encodable {
             }
     }
 
+    mutating func add(_ list: RefundList) {
+        refunds = list.refunds.map { Refund(id: "\($0.payment.id)", amount: $0.payment.amount) }
+        refunded = list.total
+        areRefundsComplete = list.isComplete
+    }
+
     var parties: [ParticipantID] { [debtor, instructing] + [creditor].compactMap { $0 } }
 
-    func text(_ names: ParticipantNames) -> String {
+    func text(_ names: ParticipantNames, adding facts: [(name: String, text: String)]) -> String {
         let response = authoriser.map { "\(authorisation ?? ""); authoriser \(names.label($0))" }
-        let rows: [(String, String?)] = [
+        var rows: [(String, String?)] = [
             ("amount", amount.map { "\(Money($0, currency: currency ?? 0))" }), ("debtor", names.label(debtor)),
             ("creditor", creditor.map { names.label($0) }), ("instructed by", names.label(instructing)), ("kind", kind),
             ("reference", reference?.description), ("merchant", merchant?.description),
             ("agreement", agreement?.description), ("related to", related),
             ("authorisation", response ?? (amount == nil ? nil : "none")),
         ]
+        for fact in facts { rows.append((fact.name, fact.text)) }
         return rows.compactMap { name, value in
             value.map { "  " + name + String(repeating: " ", count: 15 - name.count) + $0 }
         }.joined(separator: "\n")

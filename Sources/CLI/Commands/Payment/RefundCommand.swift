@@ -28,7 +28,7 @@ struct RefundCommand: PaymentRetry {
     @Argument(help: "The payment: \(PaymentID.form).") var payment: PaymentID
     @Option(help: "How much to refund, as in 10.00 (default: the whole payment).") var amount: MoneyOption?
     @Option(help: "The ISO 4217 code, as in CNY (default: the payment's currency).") var currency: CurrencyOption?
-    @Option(help: "To try again: the id of the refund, as the first try has shown it.") var id: TransactionID?
+    @Option(help: "To try again: the id of the refund, as the first try has shown it.") var id: PaymentID?
     @Option(help: "Who was paid, if the cluster no longer keeps the payment.") var payee: ParticipantOption?
     @Option(help: "How much was paid, if the cluster no longer keeps the payment.") var paid: MoneyOption?
     @OptionGroup var options: PaymentOptions
@@ -65,7 +65,7 @@ struct RefundCommand: PaymentRetry {
         var refund = Instruction.refund(amount, of: original, id: refundID)
         refund.isUnverifiedRefund = paid != nil
         let plan = await "refunding \(refund.money), \(options.route(from: payee, to: refund.creditor))"
-        let report = try await options.payOnce(refund, plan, with: client, isRepeated: isRepeated, wait: .zero)
+        let report = try await options.payOnce(refund, as: id, plan, with: client, isRepeated: isRepeated, wait: .zero)
         if report.outcome == .refundExceeded {
             Terminal.note(
                 "all refunds of this payment together may give back \(original.money)"
@@ -79,7 +79,7 @@ struct RefundCommand: PaymentRetry {
             ? "only \(original.money) were paid: refund less"
             : "if earlier refunds have left this much, deposit money with '\(deposit)', and refund again"
                 + (id == nil ? "" : ", without --id")
-        try options.finish(report, text: "\(refund.id)  \(report.headline)\n\(advice)")
+        try options.finish(report, text: "\(report.name)  \(report.headline)\n\(advice)")
     }
 
     /// The payment, as the cluster or the archive has it. If neither does, the user must know it.

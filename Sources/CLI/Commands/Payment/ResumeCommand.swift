@@ -3,6 +3,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanCommandSupport
+import SuanpanGatewayModel
 
 struct ResumeCommand: PaymentRetry {
     static let configuration = CommandConfiguration(
@@ -21,7 +22,7 @@ struct ResumeCommand: PaymentRetry {
                 --amount 900.00 || echo "it needs authorisation"
               suanpan payment resume 17-1-$(TZ=UTC-8 date +%Y%m%d)-3
             """)
-    @Argument(help: "A failed payment: \(TransactionID.form).") var id: TransactionID
+    @Argument(help: "A failed payment: \(PaymentID.form).") var id: PaymentID
     @Option(help: "Pay from another account: BANK:ACCOUNT, as in 18:42.") var from: CustomerAccount?
     @Option(help: "The number of the agreement, if the payer has signed a new one.") var agreement: UInt64?
     @Option(in: DurationOption.waits, help: "How long to wait for a bank's response, as in 5s.")
@@ -32,21 +33,22 @@ struct ResumeCommand: PaymentRetry {
 
     func run() async throws {
         let workspace = options.workspace
-        let first = id
+        let first = id.transaction
         let bank = try await from?.bank.id(in: workspace, flag: "--from")
         let client = try options.client(of: first.instructing)
         defer { client.close() }
+        if id.check != nil { try await id.require(querying { try await client.payment(first) }?.instruction) }
         let purchase = Purchase(first: first, client: client, maximumWait: wait.duration)
-        if let result = try await purchase.liveResult(for: first) { return try report(first, earlier: result) }
+        if let result = try await purchase.liveResult(for: first) { return try report(id, earlier: result) }
         let failed = try await querying { try await client.payment(first) }
         guard let record = failed?.instruction, record.kind?.isPayment == true else {
-            throw Failure(.notResumable, "\(first) was cancelled, or is no payment: it cannot be resumed")
+            throw Failure(.notResumable, "\(id) was cancelled, or is no payment: it cannot be resumed")
         }
         if from != nil, first.debtor == first.instructing {
-            throw Failure.usage("--from: no customer pays \(first), but participant \(first.debtor) itself")
+            throw Failure.usage("--from: no customer pays \(id), but participant \(first.debtor) itself")
         }
         if agreement != nil, record.kind != .agreementDebit {
-            throw Failure.usage("--agreement: \(first) is no agreementDebit, so it has no agreement")
+            throw Failure.usage("--agreement: \(id) is no agreementDebit, so it has no agreement")
         }
         let next = try await client.newID(debtor: bank ?? first.debtor, instructing: first.instructing)
         var payment = record.resumed(as: next, from: try from?.account.token(at: next.debtor, in: workspace))
@@ -56,20 +58,22 @@ struct ResumeCommand: PaymentRetry {
             guard payment.authorisedBy != .creditor else {
                 throw Failure(
                     .notResumable,
-                    "\(first) is authorised by the payee's side, and a payment has one authoriser: "
+                    "\(id) is authorised by the payee's side, and a payment has one authoriser: "
                         + "participant \(first.debtor) must send it itself")
             }
             payment.requestAuthorisation()
         }
-        if let (last, result) = try await purchase.register(payment) { return try report(last, earlier: result) }
-        try await options.finish(options.pay(payment, with: client, isRepeated: false, wait: wait.duration))
+        if let (last, result) = try await purchase.register(payment) {
+            return try report(PaymentID(last), earlier: result)
+        }
+        try await options.finish(options.pay(payment, as: nil, with: client, isRepeated: false, wait: wait.duration))
         if payment.kind == .sign {
             Terminal.note("'suanpan agreement show' has the number of the agreement")
         }
     }
 
     /// Reports a payment that this command has not sent.
-    private func report(_ id: TransactionID, earlier result: RecordResult) throws {
+    private func report(_ id: PaymentID, earlier result: RecordResult) throws {
         let report = PaymentReport(id, result, isRepeated: true, in: options.workspace)
         if report.outcome == .accepted { Terminal.note("the purchase was paid before: nothing was paid now") }
         try options.finish(report)

@@ -90,7 +90,8 @@ private func objective(_ text: String) throws -> (quantile: Double, milliseconds
     // A load measures only these quantiles.
     let quantiles = ["p50": 0.5, "p90": 0.9, "p99": 0.99, "p99.9": 0.999, "p99.99": 0.9999]
     let parts = text.split(separator: "=").map(String.init)
-    guard parts.count == 2, let quantile = quantiles[parts[0]], let seconds = Double(seconds: parts[1]) else {
+    guard parts.count == 2, let quantile = quantiles[parts[0]], let seconds = Double(seconds: parts[1]), seconds > 0
+    else {
         let names = quantiles.keys.sorted().joined(separator: ", ")
         throw ValidationError("give a quantile and a time, such as p99=20ms. The quantiles are \(names)")
     }

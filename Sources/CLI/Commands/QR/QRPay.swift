@@ -5,6 +5,7 @@ import SuanpanClient
 import SuanpanClientCore
 import SuanpanCodes
 import SuanpanCommandSupport
+import SuanpanGatewayModel
 import SuanpanProducts
 import SuanpanText
 
@@ -29,7 +30,7 @@ struct QRPay: PaymentRetry {
     @Option(help: "With a payer's code: the merchant's number in the directory.") var merchant: MerchantID?
     @Option(help: "The amount, as in 19.99, unless the merchant's code has it.") var amount: MoneyOption?
     @Option(help: "The ISO 4217 code, as in CNY (default: the merchant's currency).") var currency: CurrencyOption?
-    @Option(help: "To try again: the id of the payment, as the first try has shown it.") var id: TransactionID?
+    @Option(help: "To try again: the id of the payment, as the first try has shown it.") var id: PaymentID?
     @Flag(help: "Request authorisation from the payer's bank.") var authorise = false
     @Option(in: DurationOption.waits, help: "With --authorise: how long to wait for the outcome, as in 5s.")
     var wait = DurationOption(seconds: 10)
@@ -100,7 +101,7 @@ struct QRPay: PaymentRetry {
             issued.payment, kind: .qrConsumerPresented, amount: minorUnits, currency: currency.number,
             from: issued.account)
         payment.acceptBy = issued.acceptBy
-        if let id, id != payment.id {
+        if let id, id.transaction != payment.id {
             throw Failure.usage("--id \(id) belongs to another code: give that of the first try")
         }
         if authorise { payment.requestAuthorisation() }
@@ -117,7 +118,7 @@ struct QRPay: PaymentRetry {
         _ payment: Instruction, to shop: Merchant, _ client: SuanpanClient, conflict: String? = nil
     ) async throws -> PaymentReport {
         try await options.payOnce(
-            payment, "submitting \(payment.money) to \(shop.name), \(shop.city)", with: client,
+            payment, as: id, "submitting \(payment.money) to \(shop.name), \(shop.city)", with: client,
             isRepeated: conflict != nil || isRepeated, wait: wait.duration, conflict: conflict)
     }
 }

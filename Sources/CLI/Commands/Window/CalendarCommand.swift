@@ -24,7 +24,7 @@ struct CalendarCommand: ParsableCommand {
 
     /// Changes the operator's overrides of business days.
     static func changeOverrides(
-        in workspace: Workspace, mayClose: Bool = false,
+        in workspace: Workspace, _ output: OutputOptions, mayClose: Bool = false,
         _ change: (inout CalendarOverrides, _ usual: ClosedRange<BusinessDay>) -> Void
     ) async throws {
         let client = try workspace.admin.asOperator()
@@ -42,7 +42,7 @@ struct CalendarCommand: ParsableCommand {
                     + "\(Limits.maximumOpenDays) days are open. If it may close, "
                     + "'suanpan window calendar release' first")
         }
-        try await workspace.apply([.calendar(changed.overrides)])
+        try await workspace.apply([.calendar(changed.overrides)], output)
     }
 }
 
@@ -122,14 +122,15 @@ struct CalendarHold: AsyncParsableCommand {
               suanpan window calendar release
             """)
     @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try await CalendarCommand.changeOverrides(in: location.workspace) { overrides, usual in
+        try await CalendarCommand.changeOverrides(in: location.workspace, output) { overrides, usual in
             // If days are already held open, they stay open.
             overrides.heldFrom =
                 overrides.heldFrom == .none ? usual.lowerBound : min(overrides.heldFrom, usual.lowerBound)
         }
-        Terminal.say("open days stay open until 'suanpan window calendar release'")
+        output.remark("open days stay open until 'suanpan window calendar release'")
     }
 }
 
@@ -142,12 +143,13 @@ struct CalendarRelease: AsyncParsableCommand {
             """)
 
     @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try await CalendarCommand.changeOverrides(in: location.workspace, mayClose: true) { overrides, _ in
+        try await CalendarCommand.changeOverrides(in: location.workspace, output, mayClose: true) { overrides, _ in
             overrides.heldFrom = .none
         }
-        Terminal.say("days close at their usual hours again")
+        output.remark("days close at their usual hours again")
     }
 }
 
@@ -162,12 +164,13 @@ struct CalendarOpenNext: AsyncParsableCommand {
               suanpan window calendar open-next
             """)
     @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try await CalendarCommand.changeOverrides(in: location.workspace) { overrides, usual in
+        try await CalendarCommand.changeOverrides(in: location.workspace, output) { overrides, usual in
             overrides.openedThrough = usual.upperBound.next
         }
-        Terminal.say("every shard opens the next day with its next entry; 'suanpan window calendar' shows it")
+        output.remark("every shard opens the next day with its next entry; 'suanpan window calendar' shows it")
     }
 }
 
@@ -183,6 +186,7 @@ struct CalendarConfirm: AsyncParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "Today in the calendar's zone, as YYYYMMDD. Do not take it from the nodes' clocks.")
     var date: BusinessDay
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = location.workspace
@@ -201,6 +205,6 @@ struct CalendarConfirm: AsyncParsableCommand {
             }
             guard isDone else { throw Failure.unavailable("\([shard].named) logs nothing") }
         }
-        Terminal.say("all shards follow their clocks")
+        output.render(["date": date.compactText], text: "all shards follow their clocks")
     }
 }

@@ -165,7 +165,7 @@ struct WindowPositions: AsyncParsableCommand {
         commandName: "positions", abstract: "Show the multilateral net positions of a closed window.",
         discussion: """
             'debits' is what the participant has paid, and 'credits' what it has received. \
-            'net' is positive if the participant is owed money. 'due' is what the central bank has to collect from the \
+            'net' is the credits minus the debits. 'due' is what the central bank has to collect from the \
             participant's own account, because its money at the settlement agent is not enough.
 
             \(WindowCommand.examples("positions 1"))
@@ -265,24 +265,15 @@ struct WindowCutOff: AsyncParsableCommand {
               suanpan window cut-off
             """)
     @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = location.workspace
         let client = try workspace.admin.asOperator()
         defer { client.close() }
-        let before = try await client.windows()
-        let window = before.open
-        let waiting = before.open.rawValue - before.settled.rawValue - 1
-        // After a loss the directory takes some more cut-offs, but the difference needs them.
-        let reply = waiting + 1 < Limits.unsettledWindows ? try await client.windows(.cutOff(window.next)) : nil
-        guard let reply, reply.result != .backlog else {
-            throw Failure(
-                .notSettled,
-                "window \(window) stays open, because \(waiting) windows are not settled yet: "
-                    + "'suanpan settle' settles them")
-        }
-        // Somebody else may have cut off this window in the same moment.
-        Terminal.out("window \(window) is cut off, and window \(reply.windows.open) is open")
+        let (window, open) = try await client.cutOff()
+        output.render(
+            ["window": window, "open": open], text: "window \(window) is cut off, and window \(open) is open")
     }
 }
 
@@ -296,6 +287,7 @@ struct WindowSchedule: AsyncParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The time between two cut-offs, 1s to 24h, or 'off'.", transform: Self.seconds) var every: UInt32
+    @OptionGroup var output: OutputOptions
 
     private static func seconds(_ text: String) throws -> UInt32 {
         if text == "off" { return 0 }
@@ -309,7 +301,9 @@ struct WindowSchedule: AsyncParsableCommand {
         let client = try location.workspace.admin.asOperator()
         defer { client.close() }
         let reply = try await client.windows(.schedule(seconds: every))
-        Terminal.say(Self.text(reply.scheduleSeconds, client.topology.calendar))
+        output.render(
+            ["scheduleSeconds": reply.scheduleSeconds], text: Self.text(reply.scheduleSeconds, client.topology.calendar)
+        )
     }
 
     /// - Parameter seconds: 0 = there is no schedule.

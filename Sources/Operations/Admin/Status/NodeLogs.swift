@@ -37,7 +37,7 @@ package struct NodeLogs {
     }
 
     /// The lines that are new since the last call; empty if there are none. The logs may grow, end and begin again.
-    package mutating func next() async -> String {
+    package mutating func next(asJSON: Bool = false) async -> String {
         let replies = await fetch()
         var lines: [LogFile.Line] = []
         silent = []
@@ -50,6 +50,7 @@ package struct NodeLogs {
         }
         // The sort is stable, so that lines of one node never change their order.
         return lines.sorted { $0.time < $1.time }.map { line in
+            if asJSON { return JSON.text(["source": line.label, "time": line.time, "text": line.text]) + "\n" }
             let pad = String(repeating: " ", count: max(0, width - line.label.count))
             // A JSON line names its node itself, and must stay valid JSON.
             return width == 0 || line.format == .json ? "\(line.text)\n" : "\(pad)\(line.label) \(line.text)\n"
