@@ -125,8 +125,8 @@ let sources: [Target] = [
         "Text", "Wire", "Workload", "Workspace", "NIOCore", "ServiceLifecycle"),
     coldLibrary(
         "Lab/Console", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Embedded",
-        "Faults", "Files", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor", "Text", "Wire",
-        "Workload", "Workspace", "NIOCore", "NIOHTTP1", "NIOPosix"),
+        "Faults", "Files", "GatewayModel", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor",
+        "Text", "Wire", "Workload", "Workspace", "NIOCore", "NIOHTTP1", "NIOPosix"),
 
     // The program.
     coldLibrary(
@@ -166,8 +166,8 @@ let tests: [Target] = [
         "Faults", "Settlement", "SuanpanClient", "Text", "Workload", "Workspace", "ArgumentParser"),
     test(
         "ConsoleTests", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Console",
-        "Embedded", "Faults", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor", "TestKit", "ToolTestKit",
-        "Wire", "Workload", "Workspace", "NIOCore"),
+        "Embedded", "Faults", "GatewayModel", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor", "TestKit",
+        "ToolTestKit", "Wire", "Workload", "Workspace", "NIOCore"),
     test("EmbeddedTests", imports: "Embedded"),
     test(
         "EngineTests", imports: "Backup", "ClearingModel", "ClientCore", "Engine", "EngineTestKit", "FileFormats",

@@ -21,12 +21,7 @@ struct ClearingTests {
         snapshot.windows = [(WindowID(12), "open"), (WindowID(11), "settled")]
         snapshot.totals = [WindowID(11): totals]
         snapshot.nets = [net(1_017, Self.cny, -520_000), net(2, Self.cny, 520_000)]
-        snapshot.positions = [
-            PositionReply(
-                participant: ParticipantID(1_017), shard: ShardID(1), status: nil, currency: Self.cny, applied: .zero,
-                directoryVersion: DirectoryVersion(1), settled: -50_000, prefunded: 150_000, netDebitCap: 400_000,
-                available: 100_000, rows: [])
-        ]
+        snapshot.netWindow = WindowID(11)
         return snapshot
     }
 
@@ -35,7 +30,7 @@ struct ClearingTests {
     }
 
     @Test(arguments: [
-        "14,870", "CNY 1,234,567.89", "JPY 7,750", "owes CNY 5,200.00", "is owed CNY 5,200.00", "CNY 1,000.00", "1017",
+        "14,870", "CNY 1,234,567.89", "JPY 7,750", "has paid CNY 5,200.00", "has received CNY 5,200.00", "1017",
         "not final",
     ])
     func amountsHaveTheirCurrencyAndItsDecimals(text: String) {
@@ -43,11 +38,19 @@ struct ClearingTests {
         #expect(PageTags(html).problems == [] && html.contains(">\(text)<"))
     }
 
+    @Test(arguments: ["closed", "settled"]) func participantsOweOnlyUntilSettlement(state: String) {
+        var snapshot = snapshot
+        snapshot.windows[1].state = state
+        for text in [">owes CNY 5,200.00<", ">is owed CNY 5,200.00<"] {
+            #expect(snapshot.markup.html.contains(text) == (state == "closed"))
+        }
+    }
+
     @Test func aNetDebtorHasABarToTheLeft() {
         let bars = PageTags(snapshot.markup.html).all.filter { $0.name == "rect" }
-        #expect(bars.map { $0.attributes["class"] } == ["blue", "orange", "blue"])
-        #expect(bars.map { $0.attributes["x"] } == ["0%", "0%", "50%"])
-        #expect(bars.map { $0.attributes["width"] } == ["20%", "50%", "50%"])
+        #expect(bars.map { $0.attributes["class"] } == ["orange", "blue"])
+        #expect(bars.map { $0.attributes["x"] } == ["0%", "50%"])
+        #expect(bars.map { $0.attributes["width"] } == ["50%", "50%"])
     }
 
     @Test func eachCurrencyHasItsOwnRankingAndScale() {
@@ -56,7 +59,6 @@ struct ClearingTests {
             net(5, Self.cny, -400), net(6, Self.jpy, 0),
         ]
         var snapshot = snapshot
-        snapshot.positions = []
         snapshot.nets = all.extremes(count: 1)
         #expect(snapshot.nets.map(\.participant.rawValue) == [3, 2, 4, 1])
         let html = snapshot.markup.html

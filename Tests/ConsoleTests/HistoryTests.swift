@@ -4,6 +4,7 @@ import SuanpanConsole
 import SuanpanSupervisor
 import SuanpanTestKit
 import SuanpanWire
+import SuanpanWorkload
 import SuanpanWorkspace
 import Testing
 
@@ -13,6 +14,7 @@ struct HistoryTests {
         var history = ConsoleHistory()
         var status: ClusterStatus
         var faults: [ActiveFault] = []
+        var load: LoadInterval?
         private var time: UInt64 = 7_000_000_000_000
 
         init() throws {
@@ -42,11 +44,13 @@ struct HistoryTests {
             for _ in 0..<times {
                 time += 500_000_000
                 status.nodes[0].accepted = (status.nodes[0].accepted ?? 0) + accepted
-                history.add(ClusterSnapshot(time: time, status: status, faults: faults, allowsFaults: true))
+                var snapshot = ClusterSnapshot(time: time, status: status, faults: faults, allowsFaults: true)
+                snapshot.load = load
+                history.add(snapshot)
             }
         }
 
-        var html: String { history.markup.html }
+        var html: String { history.markup.html + history.internals.html }
     }
 
     private static func fault(_ number: Int) throws -> ActiveFault {
@@ -72,6 +76,21 @@ struct HistoryTests {
         for text in ["commit p50: 5.5 ms", "commit p99: 9.9 ms", "sync p99: 100 ms", "queued: 1,234"] {
             #expect(watch.html.contains("\(text)<"))
         }
+    }
+
+    @Test func endToEndLatencyIsThatOfALoadThatRuns() throws {
+        var watch = try Watch()
+        var second = LoadInterval()
+        (second.p50Ms, second.p99Ms, second.maxMs) = (70, 300, 400)
+        // An earlier load has left this.
+        watch.load = second
+        watch.poll(2)
+        #expect(watch.html.contains("start a load"))
+        watch.load?.number = 1
+        watch.poll()
+        #expect(watch.html.contains(">p50: 70 ms<") && watch.html.contains(">p99: 300 ms<"))
+        watch.poll(8)
+        #expect(watch.html.contains(">p50: none<"))
     }
 
     @Test func theLongestFailoverOfASecondIsVisible() throws {
@@ -118,6 +137,6 @@ struct HistoryTests {
             watch.poll(accepted: 10_000 + number * 7_919 % 5_000)
         }
         #expect(PageTags(watch.html).problems == [])
-        #expect(watch.html.utf8.count < 40_000)
+        for section in [watch.history.markup, watch.history.internals] { #expect(section.html.utf8.count < 40_000) }
     }
 }

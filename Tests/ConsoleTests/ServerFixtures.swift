@@ -6,6 +6,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanConsole
 import SuanpanFaults
+import SuanpanGatewayModel
 import SuanpanHTTP
 import SuanpanReports
 import SuanpanSupervisor
@@ -123,7 +124,11 @@ final class ScriptedCluster: ConsoleSource {
         while true { try await Task.sleep(for: .seconds(60)) }
     }
 
-    func payment(_ id: TransactionID) throws -> Markup {
+    func cutOff() throws -> WindowID { try call("command") { _ in WindowID(1) } }
+
+    func settle() throws -> [WindowID] { try call("command") { _ in [WindowID(1)] } }
+
+    func payment(_ id: PaymentID) throws -> Markup {
         try call("payment") { _ in "trace of \(id.description)" }
     }
 

@@ -12,7 +12,8 @@ struct ServerTests {
     private nonisolated static let payment = "GET /payment/104-7-20261123-42"
     private nonisolated static let kill = #"{"kill": "3"}"#
     private nonisolated static let others = [
-        "POST /payments", "POST /load", "DELETE /load", "POST /nodes/plan", "POST /nodes",
+        "POST /payments", "POST /load", "DELETE /load", "POST /nodes/plan", "POST /nodes", "POST /cut-off",
+        "POST /settlement",
     ]
 
     // MARK: - Responses
@@ -155,6 +156,7 @@ struct ServerTests {
         for body in ["", "{}", #"{"rate": 0}"#, #"{"rate": 80001}"#, #"{"rate": "100"}"#] {
             #expect(console.fetch("POST /load", body: body).hasPrefix("HTTP/1.1 400"))
         }
+        #expect(console.fetch("GET /payment/17-1-20261123-INV%2F42").hasSuffix("trace of 17-1-20261123-INV/42"))
         let id = console.fetch("GET /payment/42")
         #expect(id.hasPrefix("HTTP/1.1 400") && id.contains("'42' is no transaction id"))
         #expect(console.cluster.wait { $0.begun.isEmpty })

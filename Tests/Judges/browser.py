@@ -123,9 +123,22 @@ def accepted():
 
 
 def settle(browser):
-    suanpan("window", "cut-off")
-    suanpan("settle")
+    """Cuts off and settles the first window with the buttons of the page."""
+    enter(browser, '[data-post="/cut-off"]')
+    see(browser, "#clearing", "owes", 30)
+    enter(browser, '[data-post="/settlement"]:enabled')
     see(browser, "#events", "1 is settled", 30)
+    assert not re.search(r"\bowe", text(browser, "#clearing")), "somebody owes money after the settlement"
+
+
+def require_one_screen(browser):
+    """All that somebody watches during a kill is in sight without scrolling."""
+    for words in ["Throughput", "End-to-end latency p50", "Availability"]:
+        see(browser, "#charts h3", words)
+    for part in ["#faults", "#health", "#map", "#charts", "#events"]:
+        end = browser.execute_script("""scrollTo(0, 0);
+            return document.querySelector(arguments[0]).getBoundingClientRect().bottom""", part)
+        assert 0 < end <= 900, f"{part} ends at {end} pixels, and the screen at 900"
 
 
 def text(browser, selector):
@@ -154,7 +167,7 @@ def errors(browser):
 
 
 def test_payments(browser):
-    see(browser, "#clearing", "Available liquidity of the largest payers in CNY")
+    see(browser, "#clearing", "Settlement windows")
     enter(browser, "[data-pay]")
     see(browser, "#trace", "CNY 52.00")
     payment = browser.find_element(By.ID, "payment-id").get_attribute("value")
@@ -177,7 +190,7 @@ def test_payments(browser):
     settle(browser)
     stop_bank(browser, 17)
     see(browser, "#rejections", "debtor offline AB07")
-    for width in [390, 800, 1400]:
+    for width in [390, 800, 1440]:
         resize(browser, width, 900)
         wide = browser.execute_script("return document.documentElement.scrollWidth")
         assert wide <= width, f"in a window of {width} pixels, the page needs {wide}"
@@ -224,6 +237,7 @@ def test(browser, address):
     assert stopped == [int(node)], f"the page says that node {node} is stopped, but the cluster does not"
     wait(browser, "another leader of shard 1", lambda: leader(browser) not in [None, node])
     see(browser, "#events", "is elected to lead")
+    require_one_screen(browser)
 
     enter(browser, '[data-heal="all"]')
     see(browser, "#health", "replicas in sync", 30)
@@ -258,7 +272,7 @@ def load(rate):
             process.kill()
 
 
-def take_picture(browser, address, width, file):
+def take_picture(browser, address, file):
     def wait_until(seconds):
         wait(browser, "the clock", lambda: browser.execute_script("return performance.now()") > 1e3 * seconds, seconds)
 
@@ -267,20 +281,14 @@ def take_picture(browser, address, width, file):
     browser.execute_script("document.body.style.fontFamily = 'Inter'")
     wait_until(25)
     settle(browser)
-    # This bank is too small to have a row, and so a button, before it is offline.
-    browser.execute_script("""fetch('/faults', {method: 'POST', body: '{"bank": "25"}',
-        headers: {'X-Suanpan-Token': location.hash.slice(1), 'Content-Type': 'application/json'}})""")
-    see(browser, '#banks [data-key="25"]', "offline", 30)
     wait_until(40)
     kill_leader(browser)
     see(browser, "#events", "is elected to lead")
-    wait_until(browser.execute_script("return performance.now()") / 1e3 + 5)
+    wait_until(browser.execute_script("return performance.now()") / 1e3 + 12)
     # The mouse and the focus would leave marks on the picture.
     browser.execute_cdp_cmd("Input.dispatchMouseEvent", {"type": "mouseMoved", "x": 0, "y": 0})
-    end = browser.execute_script("""document.activeElement.blur();
-        scrollTo(0, 0);
-        return Math.ceil(document.querySelector('.desk:has(#map)').getBoundingClientRect().bottom)""")
-    resize(browser, width, end + 16)
+    browser.execute_script("document.activeElement.blur()")
+    require_one_screen(browser)
     Path(file).write_bytes(browser.get_screenshot_as_png())
     # The page has few colours, so 256 are enough, and keep the file small.
     subprocess.run(["pngquant", "--force", "--output", file, "256", file], check=True)
@@ -289,7 +297,7 @@ def take_picture(browser, address, width, file):
 def main():
     parser = argparse.ArgumentParser(description="Tests the console. scripts/with-console.sh has to run this program.")
     parser.add_argument("--picture", metavar="FILE", help="take a picture of the console instead")
-    parser.add_argument("--width", type=int, default=1400)
+    parser.add_argument("--width", type=int, default=1440)
     parser.add_argument("--rate", default="10000", help="the load in the picture, in TPS")
     parser.add_argument("--dark", action="store_true")
     options = parser.parse_args()
@@ -301,7 +309,7 @@ def main():
             resize(browser, options.width, 900)
             if options.picture:
                 with load(options.rate):
-                    take_picture(browser, address, options.width, options.picture)
+                    take_picture(browser, address, options.picture)
             else:
                 test(browser, address)
         except (AssertionError, WebDriverException, OSError) as failure:

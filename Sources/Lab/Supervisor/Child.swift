@@ -41,8 +41,9 @@ package struct Child: Codable, Hashable, Sendable {
         return child
     }
 
-    package static func console(port: Int) -> Child {
-        Child(name: consoleName, arguments: ["console", "--port", "\(port)"], reportsReady: true)
+    /// - Parameter port: `nil` = the usual one, or any free one if that is taken.
+    package static func console(port: Int?) -> Child {
+        Child(name: consoleName, arguments: ["console"] + (port.map { ["--port", "\($0)"] } ?? []), reportsReady: true)
     }
 
     static let consoleName = "console"

@@ -61,6 +61,8 @@ package struct LoadConfiguration: Sendable {
     /// `interval`, `live` and `phase` are called on the load's event loop.
     package var interval: @Sendable (LoadInterval) -> Void = { _ in }
     package var intervalSeconds = 1.0
+    /// Called with the figures of each second. It may block, because it does not run on the load's event loop.
+    package var second: @Sendable (LoadInterval) -> Void = { _ in }
     /// Called when the measurement begins, and when it is over.
     package var phase: @Sendable (LoadPhase) -> Void = { _ in }
     /// Called at the end of every interval after the warm-up, with the payments that each shard has accepted so far, by

@@ -16,10 +16,26 @@ package enum LoadRunner {
         let isCancelled = Atomic(false)
         var cancellable = configuration
         cancellable.stops = { configuration.stops() + (isCancelled.load(ordering: .relaxed) ? 2 : 0) }
+        let intervals = AsyncStream.makeStream(of: LoadInterval.self)
+        cancellable.interval = { interval in
+            configuration.interval(interval)
+            intervals.continuation.yield(interval)
+        }
+        async let _ = reportSeconds(of: intervals.stream, configuration)
         return try await withTaskCancellationHandler {
             try await run(cancellable, on: group.next())
         } onCancel: {
             isCancelled.store(true, ordering: .relaxed)
+        }
+    }
+
+    private static func reportSeconds(of intervals: AsyncStream<LoadInterval>, _ load: LoadConfiguration) async {
+        var parts: [LoadInterval] = []
+        for await interval in intervals {
+            parts.append(interval)
+            guard Double(parts.count) * load.intervalSeconds >= 1 else { continue }
+            load.second(LoadInterval(joining: parts, number: interval.number))
+            parts = []
         }
     }
 

@@ -22,16 +22,21 @@ struct ConsoleCommand: AsyncParsableCommand {
     static let usualPort = 7390
 
     @OptionGroup var location: WorkspaceOptions
-    @Option(in: 0...65_535, help: "The port of the page on 127.0.0.1; 0 = any free port.")
-    var port = ConsoleCommand.usualPort
-    @Flag(help: "Only show the cluster: no faults, load, payments or changes of nodes.") var readOnly = false
+    @Option(
+        in: 0...65_535,
+        help:
+            "The port of the page on 127.0.0.1; 0 = any free port (default \(ConsoleCommand.usualPort), if it is free)."
+    )
+    var port: Int?
+    @Flag(help: "Only show the cluster: no faults, load, payments, settlement or changes of nodes.") var readOnly =
+        false
 
     func run() async throws {
         let workspace = location.workspace
         let supervises = workspace.admin.processes == nil && !readOnly
         let source = ClusterSource(workspace) { try await workspace.loadConfiguration(plan: $0) }
         try await untilInterrupted { [port, readOnly] in
-            let server = try await ConsoleServer(source: source, port: port, isReadOnly: readOnly)
+            let server = try await Self.listen(source, port: port, isReadOnly: readOnly)
             Terminal.out(server.address)
             Supervisor.report(ChildReport(address: server.address))
             Terminal.note("the console of the cluster in \(workspace.root). Ctrl-C ends it; the cluster keeps running")
@@ -47,6 +52,15 @@ struct ConsoleCommand: AsyncParsableCommand {
             Terminal.note("faults still active: \(texts). 'suanpan cluster heal' ends them")
         }
         throw ExitCode(ExitStatus.interrupted)
+    }
+
+    /// Unless the user has chosen the port, any free one serves if another cluster's console has the usual one.
+    private static func listen(_ source: ClusterSource, port: Int?, isReadOnly: Bool) async throws -> ConsoleServer {
+        do {
+            return try await ConsoleServer(source: source, port: port ?? usualPort, isReadOnly: isReadOnly)
+        } catch let failure as Failure where failure.code == .portInUse && port == nil {
+            return try await ConsoleServer(source: source, port: 0, isReadOnly: isReadOnly)
+        }
     }
 
     /// Keeps the faults of a cluster elsewhere, whenever no other command does it. Runs until it is cancelled.

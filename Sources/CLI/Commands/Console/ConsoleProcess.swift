@@ -5,7 +5,9 @@ import SuanpanSupervisor
 /// The flags of commands that can start a console beside their cluster.
 struct ConsoleOptions: ParsableArguments {
     @Flag(help: "Also show the cluster in the browser: prints the address of the page.") var console = false
-    @Option(in: 0...65_535, help: "With --console: the port of the page (default \(ConsoleCommand.usualPort)).")
+    @Option(
+        in: 0...65_535,
+        help: "With --console: the port of the page (default \(ConsoleCommand.usualPort), if it is free).")
     var consolePort: Int?
 
     func check() throws(Failure) {
@@ -17,7 +19,7 @@ struct ConsoleOptions: ParsableArguments {
     func start(_ supervisor: SupervisorClient, report: (String) -> Void, warn: (String) -> Void = Terminal.note) async {
         guard console else { return }
         do {
-            let page = try await supervisor.start(.console(port: consolePort ?? ConsoleCommand.usualPort))
+            let page = try await supervisor.start(.console(port: consolePort))
             if let address = page.report?.address { report("console: \(address)") }
         } catch {
             if !Task.isCancelled { warn("the console was not started: \(error)") }

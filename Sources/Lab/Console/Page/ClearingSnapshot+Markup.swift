@@ -2,15 +2,28 @@ import SuanpanClearingModel
 import SuanpanReports
 import SuanpanSettlement
 import SuanpanText
-import SuanpanWire
 
 extension ClearingSnapshot {
-    /// The windows and the largest participants, without a heading. Each currency has its own tables and scales.
+    /// The windows and the largest net positions, without a heading. Each currency has its own tables and scales.
     package var markup: Markup {
         guard !windows.isEmpty else { return "<p class='soft'>No settlement window is known yet.</p>\n" }
-        let tables = positions.byCurrency(\.currency).map(liquidityTable) + nets.byCurrency(\.currency).map(netTable)
+        let tables = nets.byCurrency(\.currency).map(netTable)
         return "<div class='tables'>\n\(windowTable)\(tables)</div>\n"
     }
+
+    /// The buttons that cut off and settle.
+    var buttons: Markup {
+        guard let open = windows.first?.id else { return "" }
+        let state: Markup = unsettled.isEmpty ? " disabled title='No window waits: cut one off first'" : ""
+        return """
+            <button data-post='/cut-off'>Cut off window \(open.description)</button>
+            <button data-post='/settlement'\(state)>Settle</button>
+
+            """
+    }
+
+    /// The windows that are cut off, and wait for their settlement.
+    private var unsettled: [WindowID] { windows.dropFirst().filter { $0.state != "settled" }.map(\.id) }
 
     private var windowTable: Markup {
         let rows = windows.flatMap { window -> [Markup] in
@@ -39,25 +52,17 @@ extension ClearingSnapshot {
         }
     }
 
-    private func liquidityTable(_ group: [PositionReply]) -> Markup {
-        let rows = group.map { one -> Markup in
-            // What the participant could pay if it had not paid or received anything since the last settlement.
-            let opening = one.settled + one.prefunded + Int128(one.netDebitCap)
-            let bar = Bars([(value: Double(one.available), look: .blue)], to: Double(opening))
-            return row(one.participant, bar, Money(one.available, currency: one.currency).description)
-        }
-        return table("Available liquidity of the largest payers in \(Money.letters(group[0].currency))", rows)
-    }
-
     private func netTable(_ group: [NetPosition]) -> Markup {
+        let isSettled = !unsettled.contains(netWindow)
+        let (debtor, creditor) = isSettled ? ("has paid", "has received") : ("owes", "is owed")
         // The zero line is in the middle.
         let end = group.map { Double($0.net.magnitude) }.max() ?? 0
         let rows = group.map { one -> Markup in
             let bar = Bars([(value: Double(one.net), look: one.net < 0 ? .orange : .blue)], from: -end, to: end)
             let amount = Money(one.net.magnitude, currency: one.currency)
-            return row(one.participant, bar, "\(one.net < 0 ? "owes" : "is owed") \(amount)")
+            return row(one.participant, bar, "\(one.net < 0 ? debtor : creditor) \(amount)")
         }
-        return table("Net positions in \(Money.letters(group[0].currency)), last closed window", rows)
+        return table("Net positions in \(Money.letters(group[0].currency)), window \(netWindow)", rows)
     }
 
     private func row(_ participant: ParticipantID, _ bar: Bars, _ text: String) -> Markup {

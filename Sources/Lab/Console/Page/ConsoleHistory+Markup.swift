@@ -1,22 +1,28 @@
 import SuanpanReports
+import SuanpanText
+import SuanpanWorkload
 
 extension ConsoleHistory {
     /// The most faults that are drawn. More would not be readable.
     private static let mostFaults = 20
+    /// In seconds. A load that has reported no latency for longer has ended, or gets no outcomes.
+    private static let longestSilence = 3.0
 
-    /// The charts, without a heading. They take less than 40 KB.
-    package var markup: Markup {
+    /// The charts of what payers notice, without a heading. They take less than 40 KB.
+    package var markup: Markup { plot([paymentChart, endToEndChart, availabilityChart]) }
+
+    /// The charts of what happens inside the nodes. They take less than 40 KB too.
+    package var internals: Markup { plot([latencyChart, failoverChart, queueChart]) }
+
+    private func plot(_ charts: [(_ now: Double, Axis) -> Chart]) -> Markup {
         guard let first = slots.first, let now = slots.last?.time else { return "" }
         // The axis grows in steps of ten seconds, so that the charts of a new console are not empty.
         let length = max(((now - first.time) / 10).rounded(.up), 1) * 10
         let axis = Axis(from: -length, to: 0, bands: bands(now))
         return """
             <div class='plot'>
-            \(axis.names)
-            \(paymentChart(now, axis).markup)
-            \(latencyChart(now, axis).markup)
-            \(failoverChart(now, axis).markup)
-            \(queueChart(now, axis).markup)
+            <div class='bands'>\(axis.names)</div>
+            \(charts.map { $0(now, axis).markup })
             \(axis.labels)
             </div>
             \(axis.texts)
@@ -37,6 +43,40 @@ extension ConsoleHistory {
         let name = "accepted: \(acceptedPerSecond.map(Readable.whole) ?? "none")"
         let line = Series(name, .area, points)
         return Chart("Throughput (TPS)", [line], on: axis, scale: .steady(to: line.highest), text: Readable.whole)
+    }
+
+    /// From the moment at which a payment is due until its sender has the final outcome, with the bank's response.
+    private func endToEndChart(_ now: Double, _ axis: Axis) -> Chart {
+        let latest = latencies.last.flatMap { now - $0.time < Self.longestSilence ? $0.second : nil }
+        func line(_ name: String, _ look: Series.Look, _ value: (LoadInterval) -> Double) -> Series {
+            var points: [Series.Point] = []
+            for (time, second) in latencies {
+                if let last = points.last, time - now - last.x > Self.longestSilence {
+                    points.append(.init(last.x, nil))
+                }
+                points.append(Series.Point(time - now, value(second)))
+            }
+            return Series("\(name): \(latest.map(value).map(Readable.milliseconds) ?? "none")", look, points)
+        }
+        let lines = [line("p50", .blue) { $0.p50Ms }, line("p99", .orange) { $0.p99Ms }]
+        let scale = Scale.logarithmic(for: [10, 100] + lines.flatMap(\.points).compactMap(\.y))
+        guard !latencies.isEmpty else {
+            return Chart(
+                "End-to-end latency: start a load to measure it", [], on: axis, scale: scale,
+                text: Readable.milliseconds)
+        }
+        return Chart("End-to-end latency", lines, on: axis, scale: scale, text: Readable.milliseconds)
+    }
+
+    private func availabilityChart(_ now: Double, _ axis: Axis) -> Chart {
+        let lowest = availability.map(\.share).min()
+        let points = availability.map { Series.Point($0.time - now, 100 * $0.share) }
+        let line = Series("lowest: \(lowest?.percentRoundedDown ?? "none")", .blue, points)
+        // A failover costs a few per cent of two seconds, which an axis from 0 would hide.
+        let bottom = [96.0, 80].first { $0 <= 100 * (lowest ?? 1) } ?? 0
+        return Chart("Availability", [line], on: axis, scale: .linear(from: bottom, to: 100)) {
+            "\(Readable.whole($0))%"
+        }
     }
 
     private func latencyChart(_ now: Double, _ axis: Axis) -> Chart {

@@ -3,6 +3,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanSupervisor
 import SuanpanWire
+import SuanpanWorkload
 
 /// What the cluster has done in the last ten minutes, for the charts of the console. It is only in memory.
 ///
@@ -41,6 +42,11 @@ package struct ConsoleHistory: Sendable {
     /// The longest failover of each second, in milliseconds. An average would hide one of 40 ms.
     private(set) var failovers: [Double: Double] = [:]
     private(set) var faults: [PastFault] = []
+    /// The seconds that loads have measured, in which payments have ended.
+    private(set) var latencies: [(time: Double, second: LoadInterval)] = []
+    /// From 0 to 1, for the time since the point before.
+    private(set) var availability: [(time: Double, share: Double)] = []
+    private var lastLoad: LoadInterval?
     /// The last status of each node.
     private var lastStatus: [NodeID: ClusterStatus.Node] = [:]
     /// For each shard, the term whose failover time is known.
@@ -69,7 +75,17 @@ package struct ConsoleHistory: Sendable {
         // Nobody knows the time of a failover that had ended before the first poll.
         noteFailovers(snapshot.status, at: now, isFirst: last == nil)
         noteFaults(snapshot.faults, at: now)
+        if let second = snapshot.load, second != lastLoad {
+            // What the first poll finds may be of a load that has ended long ago.
+            if last != nil, second.maxMs > 0 { latencies.append((now, second)) }
+            lastLoad = second
+        }
         forget(before: now - Self.length)
+    }
+
+    mutating func add(availability share: Double, at time: Double) {
+        availability.removeAll { $0.time < time - Self.length }
+        availability.append((time, share))
     }
 
     private mutating func count(_ node: ClusterStatus.Node, in slot: inout Slot) {
@@ -108,6 +124,7 @@ package struct ConsoleHistory: Sendable {
 
     private mutating func forget(before time: Double) {
         slots.removeAll { $0.time < time }
+        latencies.removeAll { $0.time < time }
         failovers = failovers.filter { $0.key >= time }
         faults.removeAll { fault in fault.end.map { $0 < time } ?? false }
     }

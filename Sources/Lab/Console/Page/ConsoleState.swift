@@ -37,6 +37,9 @@ package struct ConsoleState: Sendable {
     /// - Parameter time: in nanoseconds of the monotonic clock.
     package mutating func update(_ meters: [NodeID: NodeMeters], time: UInt64) {
         traffic.add(meters, at: Double(time) / 1e9)
+        if let snapshot, let share = traffic.lastAvailability(snapshot.status) {
+            history.add(availability: share, at: Double(time) / 1e9)
+        }
     }
 
     /// If the console could not poll the windows, the page says why, and shows in grey what it knew before.
@@ -57,8 +60,10 @@ package struct ConsoleState: Sendable {
     package func sections(isReadOnly: Bool) -> [(name: String, markup: Markup)] {
         let names = clearing?.names ?? [:]
         return [
+            (name: "workspace", markup: "\(snapshot?.workspace.root ?? "")"),
             (name: "health", markup: top),
             (name: "controls", markup: isReadOnly ? "" : LoadButtons(running: load).markup),
+            (name: "settling", markup: isReadOnly ? "" : clearing?.buttons ?? ""),
             (name: "faults", markup: FaultBar(faults: snapshot?.faults ?? [], isReadOnly: isReadOnly).markup),
             (name: "payments", markup: draw(isStale: isStopped) { _ in sample.payments(names) }),
             (name: "rejections", markup: draw(isStale: isStopped) { _ in traffic.rejections }),
@@ -69,6 +74,7 @@ package struct ConsoleState: Sendable {
             (name: "moves", markup: draw { MovePanel(status: $0.status, isReadOnly: isReadOnly).markup }),
             (name: "shards", markup: draw { ShardTable(status: $0.status).markup }),
             (name: "charts", markup: draw { _ in history.markup }),
+            (name: "internals", markup: draw { _ in history.internals }),
             (name: "clearing", markup: windows),
         ]
     }

@@ -62,17 +62,28 @@ struct Traffic: Sendable {
 
     /// The lower of two shares: of the time in which the shards could decide, and of the payments that were served.
     /// Nodes cannot count the payments that never reach a leader, so the time stands for those.
-    func availability(_ status: ClusterStatus) -> Gauge {
-        let name = "Availability, last 30 s"
+    private static func availability(in polls: [Poll], _ status: ClusterStatus)
+        -> (share: Double, time: Double, payments: Availability)?
+    {
         let seconds = polls.map(\.seconds).reduce(0, +)
-        guard seconds > 0 else { return Gauge(name: name, value: "–", mark: nil, facts: []) }
+        guard seconds > 0 else { return nil }
         let lost = polls.flatMap { poll in status.shards.map { poll.seconds * (1 - poll.available[$0.id, default: 0]) }
         }
         let time = max(0, 1 - lost.reduce(0, +) / seconds / Double(status.shards.count))
         let failed = polls.reduce(into: [Availability.Cause: Double]()) { $0.merge($1.failed, uniquingKeysWith: +) }
-        let served = max(counts.values.reduce(0, +) - failed[.bankBlamed, default: 0], 0)
+        let served = max(polls.flatMap(\.decisions.values).reduce(0, +) - failed[.bankBlamed, default: 0], 0)
         let payments = Availability(served: UInt64(served), unserved: failed.mapValues { UInt64($0) })
-        let share = min(time, payments.share ?? 1)
+        return (min(time, payments.share ?? 1), time, payments)
+    }
+
+    /// Between the last two polls, from 0 to 1; `nil` = not known.
+    func lastAvailability(_ status: ClusterStatus) -> Double? { Self.availability(in: polls.suffix(1), status)?.share }
+
+    func availability(_ status: ClusterStatus) -> Gauge {
+        let name = "Availability, last 30 s"
+        guard let (share, time, payments) = Self.availability(in: polls, status) else {
+            return Gauge(name: name, value: "–", mark: nil, facts: [])
+        }
         let mark: Mark = share < 0.99 || status.health.level == .down ? .bad : share < 0.999 ? .doubt : .good
         let causes = payments.causes.map { ": \($0)" } ?? ""
         return Gauge(

@@ -4,6 +4,7 @@ import SuanpanClearingModel
 import SuanpanConfiguration
 import SuanpanEmbedded
 import SuanpanFaults
+import SuanpanGatewayModel
 import SuanpanHTTP
 import SuanpanReports
 import SuanpanText
@@ -19,6 +20,8 @@ enum ConsoleRoute: Sendable {
     case inject
     case heal
     case pay
+    case cutOff
+    case settle
     case startLoad
     case stopLoad
     case previewChange
@@ -32,7 +35,8 @@ enum ConsoleRoute: Sendable {
         "GET /events": .events, "GET /payment/*": .payment,
         "POST /faults/plan": .preview, "POST /faults": .inject, "DELETE /faults": .heal, "DELETE /faults/*": .heal,
         "POST /payments": .pay, "POST /load": .startLoad, "DELETE /load": .stopLoad,
-        "POST /nodes/plan": .previewChange, "POST /nodes": .change,
+        "POST /nodes/plan": .previewChange, "POST /nodes": .change, "POST /cut-off": .cutOff,
+        "POST /settlement": .settle,
     ])
 }
 
@@ -64,11 +68,8 @@ struct ConsoleService: Sendable {
         case .file(let file): connection.send(file)
         case .events: await watch.add(connection)
         case .payment:
-            guard let id = TransactionID(parameter) else {
-                throw HTTPError(
-                    .badRequest,
-                    "'\(parameter)' is no transaction id: DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE, as in 104-7-20261123-42"
-                )
+            guard let id = PaymentID(parameter) else {
+                throw HTTPError(.badRequest, "'\(parameter)' is no transaction id: \(PaymentID.form)")
             }
             connection.send(HTTPResponse(try await source.payment(id).html, as: "text/html"))
         case .preview: connection.send(.json(["effects": try await source.preview(fault(of: request))]))
@@ -81,6 +82,8 @@ struct ConsoleService: Sendable {
             let ended = try await source.heal(numbers)
             connection.send(.json(["ended": ended.map(\.text)]))
         case .pay: connection.send(.json(["id": try await source.pay().description]))
+        case .cutOff: connection.send(.json(["window": try await source.cutOff()]))
+        case .settle: connection.send(.json(["windows": try await source.settle()]))
         case .startLoad:
             let rate = (try? JSON.decode([String: Int].self, from: request.body.readableBytesView))?["rate"]
             guard let plan = rate.flatMap(LoadButtons.plan) else {

@@ -4,7 +4,7 @@ import SuanpanClient
 import SuanpanSettlement
 import SuanpanWire
 
-/// The settlement windows and the largest participants. All amounts are minor units, each with its currency.
+/// The settlement windows and the largest net positions. All amounts are minor units, each with its currency.
 package struct ClearingSnapshot: Sendable {
     private static let shownWindows: UInt32 = 6
     private static let shownParticipants = 5
@@ -13,17 +13,13 @@ package struct ClearingSnapshot: Sendable {
     package var windows: [(id: WindowID, state: String)] = []
     /// For each closed window, one row for each currency.
     package var totals: [WindowID: [SettlementRow]] = [:]
-    /// The largest net positions of the last closed window.
+    /// The largest net positions of the last closed or settled window.
     package var nets: [NetPosition] = []
-    /// The positions of the largest payers.
-    package var positions: [PositionReply] = []
+    /// The window of `nets`.
+    package var netWindow = WindowID.zero
     /// The participants' names. They are untrusted input.
     package var names: [ParticipantID: String] = [:]
-    /// In each currency, the direct participants that have paid most in the last closed window.
-    private var payers: [UInt16: [ParticipantID]] = [:]
-    /// In each currency, those with the highest net debit caps. They stand in while a currency has no payers.
-    private var largest: [UInt16: [ParticipantID]] = [:]
-    /// The version of the directory that `names` and `largest` come from.
+    /// The version of the directory that `names` come from.
     private var version: DirectoryVersion?
     private var cluster: ClusterID?
 
@@ -35,7 +31,6 @@ package struct ClearingSnapshot: Sendable {
         next.cluster = client.topology.cluster
         try await next.pollWindows(client)
         try await next.pollDirectory(client)
-        await next.pollPositions(client)
         return next
     }
 
@@ -52,27 +47,14 @@ package struct ClearingSnapshot: Sendable {
         totals[id] = settlement.sums.filter { $0.debitCount > 0 || $0.due > 0 }
         guard id == closed.first else { return }
         nets = settlement.positions.extremes(count: Self.shownParticipants)
-        let direct = settlement.rows.filter { $0.participant.sponsor == nil && $0.debits > 0 }
-        payers = Dictionary(grouping: direct, by: \.currency).mapValues { rows in
-            rows.sorted { $0.debits > $1.debits }.prefix(Self.shownParticipants).map(\.participant)
-        }
+        netWindow = id
     }
 
     private mutating func pollDirectory(_ client: SuanpanClient) async throws {
         let newest = try await client.cluster().groups.map(\.directoryVersion).max()
         guard newest != version else { return }
         names = Dictionary(try await client.profiles().map { ($0.participant, $0.name) }) { $1 }
-        let direct = try await client.allParticipants().filter { $0.id.sponsor == nil && $0.kind != .settlementAgent }
-        largest = Dictionary(grouping: direct, by: \.currency).mapValues { group in
-            group.sorted { $0.netDebitCap > $1.netDebitCap }.prefix(Self.shownParticipants).map(\.id)
-        }
         version = newest
-    }
-
-    private mutating func pollPositions(_ client: SuanpanClient) async {
-        let requests = largest.merging(payers) { $1 }.values.joined().map { PositionRequest(participant: $0) }
-        // A shard without a leader hides only its own participants.
-        positions = await client.send(all: requests, within: .seconds(1)).compactMap { try? $0.get() }
     }
 }
 

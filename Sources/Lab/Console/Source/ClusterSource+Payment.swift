@@ -2,6 +2,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanCommandSupport
+import SuanpanGatewayModel
 import SuanpanReports
 import SuanpanSupervisor
 import SuanpanText
@@ -10,14 +11,19 @@ import SuanpanWorkspace
 
 /// The trace of one payment: what 'suanpan payment' says, and what the nodes know besides.
 extension ClusterSource {
-    package nonisolated func payment(_ id: TransactionID) async throws -> Markup {
+    package nonisolated func payment(_ named: PaymentID) async throws -> Markup {
+        let id = named.transaction
         var payment: Instruction?
         let result = try await RecordResult {
             let reply = try await fetch(id)
             payment = reply.payment
             return reply.decision
         }
-        let report = PaymentReport(id, result, to: payment?.creditor, isRepeated: true, in: workspace)
+        guard payment.map({ named.names($0) }) != false else {
+            throw Failure(.notFound, "there is no payment \(named): its sequence belongs to another reference")
+        }
+        var report = PaymentReport(id, result, to: payment?.creditor, isRepeated: true, in: workspace)
+        report.name = named.description
         guard case .decided(let decision) = result, decision.status != .notFound else { return report.markup() }
         return report.markup(facts: await facts(decision, payment))
     }
@@ -36,10 +42,14 @@ extension ClusterSource {
         guard let payment, payment.kind?.isPayment == true, let slots = try? topology().slots else { return replicas }
         let profile = try? await query { try await $0.profile(of: payment.creditor) }
         let creditor = ParticipantNames(profile.map { [$0] } ?? []).label(payment.creditor)
-        return replicas + [
-            ("amount", Money(payment.amount, currency: payment.currency).description),
-            ("creditor", "participant \(creditor) in shard \(slots.home(of: payment.creditor))"),
-        ]
+        let line = PaymentNotification(decision, payment)
+        let refunds = try? await query { await RefundList.of(line, seenBy: nil, $0) }
+        let facts: [(name: String, text: String)] =
+            replicas + [
+                ("amount", Money(payment.amount, currency: payment.currency).description),
+                ("creditor", "participant \(creditor) in shard \(slots.home(of: payment.creditor))"),
+            ]
+        return facts + (refunds?.facts ?? [])
     }
 }
 

@@ -1,9 +1,11 @@
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanFaults
 import SuanpanFiles
 import SuanpanSupervisor
+import SuanpanText
 import SuanpanWorkload
 import SuanpanWorkspace
 
@@ -14,6 +16,7 @@ import SuanpanWorkspace
 /// clearing, payment, outcomes  a regulator's client, which stays connected
 /// follow                       a regulator's subscription
 /// pay, load                    the certificates of the simulated institutions
+/// cutOff, settle               the certificates of the operator and the settlement agent
 /// inject, heal                 the supervisor
 /// begin                        a `MapEditor`, with the operator's certificate
 /// ```
@@ -78,14 +81,42 @@ package actor ClusterSource: ConsoleSource {
     package func snapshot() async throws -> ClusterSnapshot {
         let time = Clocks.monotonic().rawValue
         let status = try await workspace.status(topology())
-        return try await ClusterSnapshot(
+        var snapshot = try await ClusterSnapshot(
             time: time, workspace: workspace, status: status, faults: supervisor.faults(),
             allowsFaults: status.isElsewhere == true ? status.allowsFaults : workspace.state().allowFaults)
+        snapshot.load = lastSecondOfLoad()
+        return snapshot
     }
+
+    /// Only a sender knows how long its payments take. The file's existence asks loads to write their figures into it.
+    private func lastSecondOfLoad() -> LoadInterval? {
+        if let text = FileStore.read(workspace.loadFile) { return try? JSON.decode(LoadInterval.self, from: text.utf8) }
+        try? FileStore.makeDirectory(workspace.logDirectory, mode: 0o700)
+        try? FileStore.write([], to: workspace.loadFile, mode: 0o644)
+        return nil
+    }
+
+    // MARK: - Settlement
 
     package func clearing() async throws -> ClearingSnapshot {
         windows = try await query { try await windows.updated(with: $0) }
         return windows
+    }
+
+    package nonisolated func cutOff() async throws -> WindowID {
+        let client = try workspace.admin.asOperator()
+        defer { client.close() }
+        return try await client.cutOff().window
+    }
+
+    package nonisolated func settle() async throws -> [WindowID] {
+        var settler = Settler(workspace.admin)
+        settler.timeout = .seconds(5)
+        settler.note = { Terminal.note($0) }
+        var settled: [WindowID] = []
+        let open = try await settler.run(follows: false) { settlement, _ in settled.append(settlement.window) }
+        if settled.isEmpty { throw Failure(.notSettled, "nothing waits for settlement: cut off window \(open) first") }
+        return settled
     }
 
     // MARK: - Faults

@@ -1,6 +1,7 @@
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanFaults
+import SuanpanGatewayModel
 import SuanpanReports
 import SuanpanSupervisor
 import SuanpanWire
@@ -13,7 +14,7 @@ import SuanpanWorkspace
 package protocol ConsoleSource: Sendable {
     /// The status of the cluster.
     func snapshot() async throws -> ClusterSnapshot
-    /// The settlement windows, and the participants' liquidity and names.
+    /// The settlement windows, and the participants' names.
     func clearing() async throws -> ClearingSnapshot
     /// The metrics of the nodes that respond, by their ids.
     func meters() async throws -> [NodeID: NodeMeters]
@@ -28,7 +29,11 @@ package protocol ConsoleSource: Sendable {
     /// Sends the mix `clearing`, until the plan ends or the task is cancelled.
     func load(_ plan: LoadPlan) async throws -> LoadResult
     /// What became of a payment. An id that does not exist has a trace too, and no error.
-    func payment(_ id: TransactionID) async throws -> Markup
+    func payment(_ id: PaymentID) async throws -> Markup
+    /// Cuts off the open window, and returns it.
+    func cutOff() async throws -> WindowID
+    /// Settles the windows that are cut off, and returns them. Throws if there is none.
+    func settle() async throws -> [WindowID]
     /// The expected effects of a fault: `shards 3, 7 and 9 get another leader`. Injects nothing.
     func preview(_ fault: Fault) async throws -> [String]
     /// Injects a fault. It lasts until `heal`.
@@ -61,6 +66,8 @@ package struct ClusterSnapshot: Sendable {
     package var faults: [ActiveFault]
     /// Whether the nodes take faults of links, disks and clocks. Other faults are always possible.
     package var allowsFaults: Bool
+    /// The last second that a load of this workspace has measured. It stays the same after the load has ended.
+    package var load: LoadInterval?
 
     /// - Parameter workspace: the commands on the page name it.
     package init(

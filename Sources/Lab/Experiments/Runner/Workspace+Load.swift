@@ -3,6 +3,8 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFX
+import SuanpanFiles
+import SuanpanText
 import SuanpanWorkload
 import SuanpanWorkspace
 
@@ -35,6 +37,9 @@ extension Workspace {
         configuration.firstDay = try await client.payableDay(of: ShardID(1))
         let running = try supervision()?.children.filter(\.isRunning) ?? []
         configuration.processes = running.filter { $0.node != nil || $0.name.hasPrefix("bank") }.map(\.pid)
+        configuration.second = { [loadFile] second in
+            if FileStore.exists(loadFile) { try? FileStore.write(JSON.bytes(second), to: loadFile, mode: 0o644) }
+        }
         return configuration
     }
 

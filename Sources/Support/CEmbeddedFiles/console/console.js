@@ -222,13 +222,15 @@ part('dialog').addEventListener('click', event => {
 // Clicks on what the server has drawn
 
 async function press(element) {
-  const {heal, load, pay, offer, trace: id} = element.dataset;
+  const {heal, load, pay, post, offer, trace: id} = element.dataset;
   if (heal) {
     await request(heal === 'all' ? '/faults' : `/faults/${heal}`, 'DELETE');
   } else if (load) {
     await (load === 'stop' ? request('/load', 'DELETE') : request('/load', 'POST', {rate: Number(load)}));
   } else if (pay !== undefined) {
     await trace((await (await request('/payments', 'POST', {})).json()).id);
+  } else if (post) {
+    await request(post, 'POST', {});
   } else if (id) {
     await trace(id);
   } else if (offer) {
@@ -242,11 +244,11 @@ async function press(element) {
 const busy = new Set();
 
 document.addEventListener('click', async event => {
-  const element = event.target.closest(
-    '[data-target], [data-link], [data-bank], [data-heal], [data-load], [data-pay], [data-trace], [data-offer]');
+  const element = event.target.closest('[data-target], [data-link], [data-bank], [data-heal], [data-load], '
+    + '[data-pay], [data-post], [data-trace], [data-offer]');
   if (!element || busy.has(element)) return;
   // A payment may be over before the second click of a double click.
-  if (event.detail > 1 && element.matches('[data-pay], [data-load]')) return;
+  if (event.detail > 1 && element.matches('[data-pay], [data-load], [data-post]')) return;
   part('refused').textContent = '';
   busy.add(element);
   try {
