@@ -73,7 +73,7 @@ extension ConsoleHistory {
         let points = availability.map { Series.Point($0.time - now, 100 * $0.share) }
         let line = Series("lowest: \(lowest?.percentRoundedDown ?? "none")", .blue, points)
         // A failover costs a few per cent of two seconds, which an axis from 0 would hide.
-        let bottom = [96.0, 80].first { $0 <= 100 * (lowest ?? 1) } ?? 0
+        let bottom = [96.0, 92, 80, 60].first { $0 <= 100 * (lowest ?? 1) } ?? 0
         return Chart("Availability", [line], on: axis, scale: .linear(from: bottom, to: 100)) {
             "\(Readable.whole($0))%"
         }

@@ -59,8 +59,10 @@ package struct ConsoleState: Sendable {
     /// The content of each part of the page. The names are the ids of its elements.
     package func sections(isReadOnly: Bool) -> [(name: String, markup: Markup)] {
         let names = clearing?.names ?? [:]
+        // The end of the path tells the consoles of two clusters apart.
+        let place = snapshot?.workspace.root.split(separator: "/").suffix(2).joined(separator: "/")
         return [
-            (name: "workspace", markup: "\(snapshot?.workspace.root ?? "")"),
+            (name: "workspace", markup: "\(place ?? "")"),
             (name: "health", markup: top),
             (name: "controls", markup: isReadOnly ? "" : LoadButtons(running: load).markup),
             (name: "settling", markup: isReadOnly ? "" : clearing?.buttons ?? ""),

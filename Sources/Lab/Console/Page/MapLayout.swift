@@ -69,7 +69,7 @@ struct MapLayout {
     private static let gap = 14.0
     private static let border = 10.0
     /// A narrower drawing would become too large on the screen.
-    private static let leastWidth = 640.0
+    private static let leastWidth = 500.0
 
     private(set) var cities: [City]
     private(set) var size = Point.zero
