@@ -24,7 +24,7 @@ struct CalendarCommand: ParsableCommand {
 
     /// Changes the operator's overrides of business days.
     static func changeOverrides(
-        in workspace: Workspace, mayClose: Bool = false,
+        in workspace: Workspace, _ output: OutputOptions, mayClose: Bool = false,
         _ change: (inout CalendarOverrides, _ usual: ClosedRange<BusinessDay>) throws -> Void
     ) async throws {
         let client = try workspace.admin.asOperator()
@@ -42,7 +42,7 @@ struct CalendarCommand: ParsableCommand {
                     + "\(Limits.maximumOpenDays) days are open. If it may close, "
                     + "'suanpan window calendar release' first")
         }
-        try await workspace.apply([.calendar(changed.overrides)])
+        try await workspace.apply([.calendar(changed.overrides)], output)
     }
 }
 
@@ -122,14 +122,15 @@ struct CalendarHold: AsyncParsableCommand {
               suanpan window calendar release
             """)
     @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try await CalendarCommand.changeOverrides(in: location.workspace) { overrides, usual in
+        try await CalendarCommand.changeOverrides(in: location.workspace, output) { overrides, usual in
             // If days are already held open, they stay open.
             overrides.heldFrom =
                 overrides.heldFrom == .none ? usual.lowerBound : min(overrides.heldFrom, usual.lowerBound)
         }
-        Terminal.say("open days stay open until 'suanpan window calendar release'")
+        output.remark("open days stay open until 'suanpan window calendar release'")
     }
 }
 
@@ -142,12 +143,13 @@ struct CalendarRelease: AsyncParsableCommand {
             """)
 
     @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try await CalendarCommand.changeOverrides(in: location.workspace, mayClose: true) { overrides, _ in
+        try await CalendarCommand.changeOverrides(in: location.workspace, output, mayClose: true) { overrides, _ in
             overrides.heldFrom = .none
         }
-        Terminal.say("days close at their usual hours again")
+        output.remark("days close at their usual hours again")
     }
 }
 
@@ -164,12 +166,13 @@ struct CalendarOpenNext: AsyncParsableCommand {
               suanpan window calendar open-next
             """)
     @OptionGroup var location: WorkspaceOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let client = try location.workspace.admin.asOperator()
         defer { client.close() }
         var day = client.topology.calendar.day(at: Clocks.wall())
-        try await CalendarCommand.changeOverrides(in: location.workspace) { overrides, usual in
+        try await CalendarCommand.changeOverrides(in: location.workspace, output) { overrides, usual in
             day = max(day, overrides.openedThrough)
             guard day <= usual.upperBound else {
                 throw Failure(
@@ -188,7 +191,7 @@ struct CalendarOpenNext: AsyncParsableCommand {
                 return Terminal.note("\([shard].named) has not opened the day yet: see 'suanpan window calendar'")
             }
         }
-        Terminal.say("business day \(day.compactText) has begun")
+        output.remark("business day \(day.compactText) has begun")
     }
 }
 
@@ -205,9 +208,10 @@ struct CalendarConfirm: AsyncParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "Today in the calendar's zone, as YYYYMMDD. Do not take it from the nodes' clocks.")
     var date: BusinessDay
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try await location.workspace.admin.confirm(date: date)
-        Terminal.say("all shards follow their clocks")
+        output.render(["date": date.compactText], text: "all shards follow their clocks")
     }
 }
