@@ -46,7 +46,8 @@ struct GatewayCardLink: ParsableCommand {
         discussion: """
             All subcommands but 'run' only use the link's file, also while the link runs.
 
-            Example:
+            Examples:
+              suanpan cluster up --card-link --detach
               suanpan gateway card-link list
             """,
         subcommands: [
@@ -63,7 +64,8 @@ struct CardLinkRun: AsyncParsableCommand {
             passes refunds on. 'suanpan cluster up --card-link' runs one. Its file in the folder 'gateway' is no \
             cache: never delete it. See docs/reference/iso8583.md.
 
-            Example:
+            Examples:
+              suanpan cluster up --card-link --detach
               suanpan gateway card-link || echo "the cluster's own link runs already"
             """)
 

@@ -156,9 +156,9 @@ struct CalendarOpenNext: AsyncParsableCommand {
         commandName: "open-next",
         abstract: "Begin the next business day now.",
         discussion: """
-            New payments then get that day, from 'pay', the library and the gateway's /v1/caller. So they continue in a \
-            shard that has closed today early. Today stays open until its usual hour. The calendar can be only one \
-            day ahead of its usual hours.
+            New payments then get that day, from 'pay', the library and the gateway's /v1/caller. So they continue \
+            in a shard that has closed today early. Today stays open until its usual hour. The calendar can be only \
+            one day ahead of its usual hours.
 
             Example:
               suanpan window calendar open-next
