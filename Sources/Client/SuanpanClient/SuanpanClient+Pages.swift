@@ -85,13 +85,21 @@ extension SuanpanClient {
         try await send(ClusterRequest(to: .leader(shard))).groups.first { $0.shard == shard }?.openDays
     }
 
-    /// The business day for a new payment in this shard: today, unless it was closed early, or an operator has begun
-    /// the next day.
+    /// The business day for a new payment in this shard: today, or the first open day if today was closed early.
     package func payableDay(of shard: ShardID) async throws(ClientError) -> BusinessDay {
+        let today = topology.calendar.day(at: Clocks.wall())
+        return max(today, try await openDays(of: shard)?.lowerBound ?? today)
+    }
+
+    /// Like ``payableDay(of:)``, but tomorrow once `calendar open-next` has opened it. So a test can change the day.
+    ///
+    /// Only for local clusters. In a deployed one, a sender that builds an id again from the day would pay twice.
+    package func testDay(of shard: ShardID) async throws(ClientError) -> BusinessDay {
         let today = topology.calendar.day(at: Clocks.wall())
         let reply = try await send(ClusterRequest(to: .leader(shard)))
         guard let open = reply.groups.first(where: { $0.shard == shard })?.openDays else { return today }
-        return max(today, open.lowerBound, min(reply.topology.calendar.overrides.openedThrough, open.upperBound))
+        let opened = min(reply.topology.calendar.overrides.openedThrough, open.upperBound, today.next)
+        return max(today, open.lowerBound, opened)
     }
 
     // MARK: - The directory

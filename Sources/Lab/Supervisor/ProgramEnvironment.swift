@@ -16,7 +16,10 @@ package struct ProgramEnvironment: Sendable {
     ) async throws {
         let client = try workspace.admin.asAnybody()
         defer { client.close() }
-        let day = try await querying { try await client.payableDay(of: ShardID(1)) }
+        let isLocal = try workspace.isLocal()
+        let day = try await querying {
+            try await isLocal ? client.testDay(of: ShardID(1)) : client.payableDay(of: ShardID(1))
+        }
         let certificates = workspace.certificates
         variables = [
             "SUANPAN_DIR": workspace.root,

@@ -30,10 +30,17 @@ package struct UserProgram: Sendable {
     package let command: [String]
     private let stops = AsyncStream.makeStream(of: Stop.self)
 
+    /// The program can call `suanpan`, also if the user has typed its path. That folder comes last, so that its other
+    /// programs hide none of the user's.
+    private static var searchPath: String {
+        let inherited = getenv("PATH").map { String(cString: $0) } ?? "/bin:/usr/bin"
+        return "\(inherited):\(FilePath(Supervisor.Program.own.path).removingLastComponent())"
+    }
+
     /// - Throws: `Failure.usage` if there is no such program. So nobody starts a cluster for a typing error.
     package init(_ command: [String]) throws(Failure) {
         guard let name = command.first else { throw .usage("name your program after '--', as in '-- pytest'") }
-        let folders = (getenv("PATH").map { String(cString: $0) } ?? "/bin:/usr/bin").split(separator: ":")
+        let folders = Self.searchPath.split(separator: ":")
         let paths = name.contains("/") ? [name] : folders.map { "\($0)/\(name)" }
         guard paths.contains(where: { access($0, X_OK) == 0 && FileStore.names($0) == nil }) else {
             throw .usage(
@@ -68,6 +75,7 @@ package struct UserProgram: Sendable {
 
     private func runReaper(in environment: ProgramEnvironment, output: FileDescriptor) async throws -> Exit {
         var variables: [Environment.Key: String?] = [.init(stringLiteral: Self.variable): "\(getpid())"]
+        variables["PATH"] = Self.searchPath
         for (name, value) in environment.variables { variables[.init(stringLiteral: name)] = value }
         let result = try await Subprocess.run(
             .path(FilePath(Supervisor.Program.own.path)), arguments: Arguments(command),

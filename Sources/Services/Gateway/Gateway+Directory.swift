@@ -34,7 +34,10 @@ extension Gateway {
             let position = try await call.member(participant).client.position(of: participant)
             profile.currency = CurrencyCode(number: position.currency)?.letters
             profile.standIn = try call.member(participant).standsIn
-            if participants.isEmpty { day = try await reader.payableDay(of: position.shard) }
+            if participants.isEmpty {
+                let shard = position.shard
+                day = try await testAccounts == nil ? reader.payableDay(of: shard) : reader.testDay(of: shard)
+            }
             participants.append(profile)
         }
         return HTTPResponse(json: Caller(day: day.compactText, participants: participants))

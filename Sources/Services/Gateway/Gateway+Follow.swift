@@ -61,25 +61,29 @@ extension Gateway {
             if exchange?.participants.contains(request.authoriser ?? .none) == true { return nil }
             let standsIn = members[request.authoriser ?? .none]?.standsIn == true
             let isCreditWithMessage = request.authorisedBy == .creditor && request.messageDigest != nil
-            if standsIn, !isCreditWithMessage { return request.rejecting(.debitDeclined) }
+            if standsIn, !isCreditWithMessage {
+                return standIn(for: request, usually: request.rejecting(.debitDeclined), with: client)
+            }
             // While the store is down, a request times out. Unlike a decline, that lets the sender try again.
             guard let view = views?[at] else { return nil }
             if view.isMessageMissing { return request.rejecting(.debitDeclined) }
-            return standsIn ? standIn(for: request, with: client) : nil
+            return standsIn ? standIn(for: request, usually: request.accepting, with: client) : nil
         }
         _ = try? await client.submit(responses)
     }
 
-    /// What the stand-in sends at once for a credit: its approval, unless a test account asks for something else.
-    private func standIn(for request: Instruction, with client: SuanpanClient) -> Instruction {
+    /// What the stand-in sends at once: its usual response, unless a test account asks for something else.
+    private func standIn(for request: Instruction, usually response: Instruction, with client: SuanpanClient)
+        -> Instruction
+    {
         switch testAccounts?.account(in: request) {
-        case nil: return request.accepting
+        case nil: return response
         case .declining(let reason): return request.rejecting(reason)
         case .silent: return TestAccount.signOfLife(for: request)
         case .slow:
             Task {
                 try? await Task.sleep(for: .milliseconds(TestAccount.slowMilliseconds(for: request)))
-                _ = try? await client.submit([request.accepting])
+                _ = try? await client.submit([response])
             }
             return TestAccount.signOfLife(for: request)
         }

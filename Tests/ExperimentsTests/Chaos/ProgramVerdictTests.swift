@@ -81,6 +81,14 @@ struct ProgramVerdictTests {
         #expect(found == [:] && Evaluation(run).verdict == .valid)
     }
 
+    @Test mutating func aPayerWithOnlyRejectionsIsNotTested() {
+        program.payments = []
+        program.journal = []
+        pay(1, .insufficientFunds)
+        believe("A", 1, "rejected")
+        #expect(found == [:] && Evaluation(run).verdict == .unknown)
+    }
+
     @Test mutating func anOrderPaidTwice() {
         for number in [2, 3] {
             pay(number)

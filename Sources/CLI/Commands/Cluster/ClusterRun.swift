@@ -1,5 +1,4 @@
 import ArgumentParser
-import Glibc
 import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanSupervisor
@@ -54,10 +53,7 @@ struct ClusterRun: AsyncParsableCommand {
             // A test may kill a node at once.
             try await supervisor.awaitHealth()
             await page.start(supervisor, report: Terminal.note)
-            var environment = try await ProgramEnvironment(workspace)
-            // A test can call 'suanpan', also if the user has typed its path.
-            let path = getenv("PATH").map { String(cString: $0) } ?? "/bin:/usr/bin"
-            environment.variables["PATH"] = "\(path):\(Supervisor.Program.own.path.replacing(/\/[^\/]*$/, with: ""))"
+            let environment = try await ProgramEnvironment(workspace)
             Terminal.note("the cluster is ready after \(Int(began.duration(to: .now) / .milliseconds(1))) ms")
             let exit = try await program.run(in: environment)
             try Task.checkCancellation()

@@ -84,8 +84,13 @@ struct PayCommand: PaymentRetry {
         defer { client.close() }
         let currency = try await options.currency(currency, of: debtor)
         let minorUnits = try amount.minorUnits(in: currency)
+        var ledgerID = try await client.id(given: id, debtor: debtor, instructing: instructing)
+        if id == nil, try workspace.isLocal() {
+            let day = try await client.testDay(of: client.topology.slots.home(of: debtor))
+            ledgerID = TransactionID(debtor: debtor, instructing: instructing, day: day, sequence: ledgerID.sequence)
+        }
         var payment = Instruction(
-            id: try await client.id(given: id, debtor: debtor, instructing: instructing),
+            id: ledgerID,
             // A bank declines an agreement debit that names no agreement.
             kind: kind ?? (agreement == nil ? .gatewayPayment : .agreementDebit), amount: minorUnits,
             currency: currency, creditor: creditor)

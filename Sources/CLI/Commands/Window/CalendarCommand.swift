@@ -25,14 +25,14 @@ struct CalendarCommand: ParsableCommand {
     /// Changes the operator's overrides of business days.
     static func changeOverrides(
         in workspace: Workspace, _ output: OutputOptions, mayClose: Bool = false,
-        _ change: (inout CalendarOverrides, _ usual: ClosedRange<BusinessDay>) throws -> Void
+        _ change: (inout CalendarOverrides, _ usual: ClosedRange<BusinessDay>) -> Void
     ) async throws {
         let client = try workspace.admin.asOperator()
         defer { client.close() }
         let calendar = try await client.cluster().topology.calendar
         let now = Clocks.wall()
         var changed = calendar
-        try change(&changed.overrides, calendar.usualDays(at: now))
+        change(&changed.overrides, calendar.usualDays(at: now))
         let first = calendar.openDays(at: now).lowerBound
         let next = changed.openDays(at: now).lowerBound
         guard mayClose || next <= first else {
@@ -156,11 +156,12 @@ struct CalendarRelease: AsyncParsableCommand {
 struct CalendarOpenNext: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "open-next",
-        abstract: "Begin the next business day now.",
+        abstract: "Open the next business day now.",
         discussion: """
-            New payments then get that day, from 'pay', the library and the gateway's /v1/caller. So they continue \
-            in a shard that has closed today early. Today stays open until its usual hour. The calendar can be only \
-            one day ahead of its usual hours.
+            Payments then continue in a shard that has closed today early. Today stays open until its usual hour.
+
+            In a local cluster, a test so begins the next day: 'pay', 'cluster env' and the gateway's /v1/caller then \
+            name it. They are at most one day ahead of the clock, so a second call changes nothing.
 
             Example:
               suanpan window calendar open-next
@@ -171,27 +172,19 @@ struct CalendarOpenNext: AsyncParsableCommand {
     func run() async throws {
         let client = try location.workspace.admin.asOperator()
         defer { client.close() }
-        var day = client.topology.calendar.day(at: Clocks.wall())
+        let day = client.topology.calendar.day(at: Clocks.wall()).next
         try await CalendarCommand.changeOverrides(in: location.workspace, output) { overrides, usual in
-            day = max(day, overrides.openedThrough)
-            guard day <= usual.upperBound else {
-                throw Failure(
-                    .notAllowed,
-                    "\(day.compactText) has begun already, and the calendar can be only one day ahead of the clock. "
-                        + "For another change of day, a test needs a new cluster")
-            }
-            day = day.next
-            overrides.openedThrough = day
+            overrides.openedThrough = usual.upperBound.next
         }
         for shard in client.clearingShards {
             let isOpen = try await waitUntil(every: .milliseconds(20), for: .seconds(5)) {
-                (try? await client.payableDay(of: shard)) ?? .none >= day
+                (try? await client.testDay(of: shard)) ?? .none >= day
             }
             guard isOpen else {
                 return Terminal.note("\([shard].named) has not opened the day yet: see 'suanpan window calendar'")
             }
         }
-        output.remark("business day \(day.compactText) has begun")
+        output.remark("business day \(day.compactText) is open")
     }
 }
 

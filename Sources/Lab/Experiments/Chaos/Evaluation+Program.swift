@@ -22,6 +22,10 @@ extension Evaluation {
                 let text = "the program wrote nothing to $SUANPAN_JOURNAL, so only its exit code counts"
                 remarks.append(Finding(.valid, "no journal: \(text)"))
             }
+            if program.isComplete, check.isUntested {
+                let text = "no payment was accepted, so no retry was tested: see the outcomes that the program has got"
+                remarks.append(Finding(.unknown, text))
+            }
             let met = run.faults.filter { $0.begin < program.ended }.map(\.number)
             let missed = run.scenario.steps.map(\.number).filter { !met.contains($0) }.map { "\($0)" }
             if program.isComplete, !missed.isEmpty {

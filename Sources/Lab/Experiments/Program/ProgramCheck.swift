@@ -39,6 +39,9 @@ package struct ProgramCheck {
     /// Whether the program acts as the bank of its own participant, and so must respond to its requests.
     var isAuthoriser: Bool { banks.contains(program.participants[0]) }
 
+    /// Whether it is a payer of which no payment was accepted. Such a payer had no chance to pay twice.
+    var isUntested: Bool { banks.isEmpty && !sent.isEmpty && !sent.contains(where: \.isAccepted) }
+
     /// What the program has done, in numbers.
     var summary: String {
         let counts = [

@@ -35,6 +35,8 @@ actor ProgramRun {
     private struct Setup {
         let environment: ProgramEnvironment
         let sender: ParticipantID
+        /// Later than today if today was closed early.
+        let firstDay: BusinessDay
         /// Its certificate names the sender and the program's participants.
         let client: SuanpanClient
     }
@@ -82,7 +84,8 @@ actor ProgramRun {
         environment.variables["SUANPAN_JOURNAL"] = settings.journal
         try FileStore.replace(settings.journal, with: "")
         let client = try SuanpanClient(topology: workspace.topology(), identities: [Access.bureau(for: ids, workspace)])
-        setup = Setup(environment: environment, sender: ids[2], client: client)
+        let day = try await reader.payableDay(of: reader.topology.slots.home(of: ids[2]))
+        setup = Setup(environment: environment, sender: ids[2], firstDay: day, client: client)
         ledger = try await ProgramLedger(of: record.participants, from: endOfLogs() ?? .start(of: client.topology))
     }
 
@@ -217,7 +220,7 @@ actor ProgramRun {
             var sequence: UInt64 = 0
             while isSending, !hasEnded {
                 sequence += 1
-                let day = setup.client.topology.calendar.day(at: Clocks.wall())
+                let day = max(setup.firstDay, setup.client.topology.calendar.day(at: Clocks.wall()))
                 var payment = Instruction(
                     id: TransactionID(debtor: setup.sender, instructing: setup.sender, day: day, sequence: sequence),
                     kind: .payout, amount: 100 + sequence, currency: Population.currency,
