@@ -50,7 +50,8 @@ extension SimulatedClient {
                     instruction, deadline: deadline, token: intent.token, now: monotonic(world), &out)
                 precondition(taken, "the core said it has room")
             case .query(let id):
-                call(Query(id, in: world.topology.slots), token: intent.token, timeout: intent.timeout, in: world)
+                let query = Query(shard: world.topology.slots.route(id), ids: [id], waits: id.sequence % 2 == 0)
+                call(query, token: intent.token, timeout: intent.timeout, in: world)
             case .fetch(let id): call(FetchRequest(id), token: intent.token, timeout: intent.timeout, in: world)
             case .position(let participant):
                 readsAfter[intent.token] = world.checker.observed(of: world.topology.slots.home(of: participant))
