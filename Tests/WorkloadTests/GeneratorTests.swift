@@ -201,6 +201,7 @@ struct GeneratorTests {
             #expect(LoadPlan(bad, seconds: 10) == nil, "\(bad)")
         }
         #expect(LoadPlan.seconds("500ms") == 0.5 && LoadPlan.seconds("1h") == 3_600 && LoadPlan.seconds("7") == 7)
+        #expect(["0", "0ms", "0.0s", "0h", "-0s", "-1ms"].map(LoadPlan.seconds) == [0, 0, 0, 0, nil, nil])
         #expect(LoadPlan.seconds("10000000s") == 1e7 && LoadPlan.seconds("10000000h") == nil)
     }
 }
