@@ -22,7 +22,7 @@ extension RealProcesses {
         try cluster.run("payment", "void", bank.id("late")).expect(1, "voided")
         #expect(try bank.pay("late").json["status"] as? String == "rejected")
         // Another payment has the sequence of this reference.
-        let taken = try #require(try cluster.run("payment", bank.id("twin"), "--json").json["id"] as? String)
+        let taken = try #require(try cluster.run("payment", bank.id("twin"), "--json").json["ledgerId"] as? String)
         try cluster.mustRun(["pay", "--id", taken, "--creditor", "3002", "--amount", "1.00"])
         for command in [[bank.id("twin")], ["void", bank.id("twin")], ["refund", bank.id("twin")]] {
             let outcome = try cluster.run(["payment"] + command)
