@@ -48,7 +48,7 @@ extension Supervisor {
             let logOffset = lseek(log, 0, SEEK_END)
             var options = PlatformOptions()
             // Ctrl-C must reach only the supervisor.
-            options.createSession = true
+            if program.hasOwnSession { options.createSession = true } else { options.processGroupID = 0 }
             let result = try await Subprocess.run(
                 .path(FilePath(program.path)), arguments: Arguments(child.arguments(in: workspace)),
                 environment: .inherit.updating([.init(stringLiteral: Self.variable): "\(getpid())"]),

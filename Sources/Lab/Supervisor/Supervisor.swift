@@ -48,6 +48,9 @@ package actor Supervisor {
         package var path: String
         /// How long a node may take to hand over its leadership and end. Then it is killed.
         package var stopTimeout = Duration.seconds(15)
+        /// Whether each child gets a session of its own, or only a process group. Linux may divide the CPU by sessions.
+        /// On a busy machine, the children of many clusters would then starve the one session that has started them.
+        package var hasOwnSession = true
 
         package init(path: String) { self.path = path }
 

@@ -48,11 +48,15 @@ struct ClusterRun: AsyncParsableCommand {
     private func run(_ program: UserProgram, beside new: NewCluster, in workspace: Workspace) async throws -> Int32 {
         let began = ContinuousClock.now
         try FileStore.makeDirectory(workspace.root, mode: 0o700)
-        return try await Supervisor.run(workspace, creating: new) { supervisor in
-            try await supervisor.up()
+        var children = Supervisor.Program.own
+        children.hasOwnSession = false
+        return try await Supervisor.run(workspace, creating: new, program: children) { supervisor in
+            // On a crowded machine, a late start is better than a failed test.
+            let timeout = Duration.seconds(120)
+            try await supervisor.up(timeout: timeout)
             try await supervisor.requireChildren(during: "the start")
             // A test may kill a node at once.
-            try await supervisor.awaitHealth()
+            try await supervisor.awaitHealth(timeout: timeout)
             await page.start(supervisor, report: Terminal.note)
             var environment = try await ProgramEnvironment(workspace)
             // A test can call 'suanpan', also if the user has typed its path.
