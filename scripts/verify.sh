@@ -14,7 +14,7 @@ declare -A paths=(
     [nodes]='Sources/(Operations|Lab/Supervisor|Services/Node)/|Tests/ClusterTests/|cluster/(systemd|compose)/'
     [payments]='Sources/(Clearing/(Settlement|Codes|FX|Products|TestAccounts)|Lab/SimulatedBanks)/'
     [timed]='Sources/(Network|Lab/Workload|Lab/Experiments/(Bench|Capacity))/'
-    [examples]='Sources/CLI/|test-your-integration|Judges/integration-page'
+    [examples]='Sources/CLI/'
     [chaos]='Sources/(Support/Faults|Lab/Experiments/(Books|Chaos|Runner))/|cluster/scenarios/|scripts/chaos'
     [gateway]='Gateway|gateway|Cards|Judges/card|Support/SQL/|openapi'
     [integration]='Experiments/Program/|docs/examples/|scenarios/integration|Judges/integration|GatewayFault'
@@ -42,6 +42,7 @@ run_slice() {
             step build make build
             step 'unit tests' make test
             step 'README, tutorial, help, lost disks' processes --filter "$essential" --skip "$timed"
+            step 'the page "Test your integration"' Tests/Judges/integration-page.sh
             step 'failover under load' processes --filter "$failover" --jobs 1
             step 'simulated worlds' scripts/sim.sh --from "$(first_seed)" --count 100
             step microbenchmarks scripts/microbench.sh
@@ -54,10 +55,7 @@ run_slice() {
         nodes) step 'real nodes and their operation' processes --skip "$essential|$timed|$examples|$payments" ;;
         payments) step 'products on real clusters' processes --filter "$payments" --skip "$timed" ;;
         timed) step 'tests that need the whole machine' processes --filter "$timed" --skip "$failover" --jobs 1 ;;
-        examples)
-            step 'examples of the help, and the demo' processes --filter "$examples" --skip "$essential"
-            step 'the page "Test your integration"' Tests/Judges/integration-page.sh
-            ;;
+        examples) step 'examples of the help, and the demo' processes --filter "$examples" --skip "$essential" ;;
         chaos)
             step 'scenarios and random faults' scripts/chaos.sh asymmetric-partition gateways-killed city-moves \
                 two-disks-lost all-cities-lost random

@@ -13,7 +13,7 @@ ln -s "$(realpath "${SUANPAN_BINARY:-.build/release/suanpan}")" "$work/bin/suanp
 export PATH=$work/bin:$python:$PATH SUANPAN_DIR=$work/.suanpan XDG_STATE_HOME=$work/state no_proxy=localhost
 trap 'suanpan cluster down >/dev/null 2>&1 || true; rm -rf "$work"' EXIT
 cd "$work"
-ln -s "$root/docs" docs
+ln -s "$root" suanpan
 
 awk '
     /^```$/ { file = "" }
@@ -21,7 +21,8 @@ awk '
     /^ +- run: / { print substr($0, index($0, ":") + 2) >"page.sh" }
     match($0, /Save this as `[^`]+/) { name = substr($0, RSTART + 14, RLENGTH - 14) }
     /^```./ { file = $0 == "```sh" ? "page.sh" : name; name = "" }
-' docs/test-your-integration.md
+' suanpan/docs/test-your-integration.md
 bash -euxo pipefail page.sh
 grep -q 'failures="0"' payments.xml
+grep -q 'name="program: order paid twice"' chaos.xml
 echo "The commands of the page work."
