@@ -52,8 +52,9 @@ final class Parties {
             scheduled = RunClock()
             try await start(Child(name: "settle", arguments: ["settle", "--follow"]))
         }
-        if let rate = scenario.gateways?.rate { try await gateways?.start(rate: rate) }
+        // New participants make the gateways connect anew, which must not disturb their load.
         try await program?.prepare()
+        if let rate = scenario.gateways?.rate { try await gateways?.start(rate: rate) }
         // The bureaus must know the banks of the gateways too.
         if let subscribers = scenario.subscribers { try await start(subscribers) }
         guard let count = scenario.load.stored else { return }
