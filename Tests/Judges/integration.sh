@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the four examples through the scenario `integration`, and three copies with one classic bug each. The examples
+# Runs the four examples through the scenario `integration`, and copies with one classic bug each. The examples
 # must pass, and each copy must fail for its bug alone. Reports and copies stay in .build/integration.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -35,6 +35,10 @@ bug() {
     bug new-id 'order paid twice' payer.py 's/pass  # The same request.*/id += "r"; believe(order=order, id=id)/'
     bug time-out 'believed failed, but paid' payer.py \
         's/pass  # The same request.*/return believe(order=order, id=id, outcome="rejected")/'
+    # This copy backs off for long, and errs only after a real time-out. So the late response must wait for it.
+    bug slow-new-id 'order paid twice' payer.py 's/time.sleep(1)/time.sleep(6)/
+        s/print(f"{method} {path}.*/env["ERROR"] = type(error).__name__/
+        s/pass  # The same request.*/if env.pop("ERROR", "") == "ReadTimeout": id += "r"; believe(order=order, id=id)/'
     bug repeated-events 'credit booked twice' bank.py 's/ledgerId PRIMARY KEY/ledgerId/'
 } &
 bugs=$!

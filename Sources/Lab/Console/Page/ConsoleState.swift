@@ -62,7 +62,7 @@ package struct ConsoleState: Sendable {
         // The end of the path tells the consoles of two clusters apart.
         let place = snapshot?.workspace.root.split(separator: "/").suffix(2).joined(separator: "/")
         return [
-            (name: "workspace", markup: "\(place ?? "")"),
+            (name: "workspace", markup: "<span>\(place ?? "")</span>"),
             (name: "health", markup: top),
             (name: "controls", markup: isReadOnly ? "" : LoadButtons(running: load).markup),
             (name: "settling", markup: isReadOnly ? "" : clearing?.buttons ?? ""),

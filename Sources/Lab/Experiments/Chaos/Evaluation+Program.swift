@@ -24,7 +24,7 @@ extension Evaluation {
             }
             if program.isComplete, check.isUntested {
                 let text = "no payment was accepted, so no retry was tested: see the outcomes that the program has got"
-                remarks.append(Finding(.unknown, text))
+                remarks.insert(Finding(.unknown, text), at: 0)
             }
             let met = run.faults.filter { $0.begin < program.ended }.map(\.number)
             let missed = run.scenario.steps.map(\.number).filter { !met.contains($0) }.map { "\($0)" }

@@ -139,6 +139,10 @@ final class Run {
         guard !Task.isShuttingDownGracefully, record.lastingOutage == nil, load.isSending else { return true }
         if !hasBaseline, clock.now >= scenario.load.steady { endBaseline() }
         while let due = timeline.due(at: clock.now) {
+            if case .end = due.action, await awaitsPayer(due.step) {
+                timeline.begin(due.step.number, at: clock.now)
+                break
+            }
             switch due.action {
             case .begin: try await begin(due.step)
             case .end where experiment.heals || due.time < scenario.load.seconds ?? 0: try await end(due.step.number)

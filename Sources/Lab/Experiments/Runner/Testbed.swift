@@ -58,15 +58,16 @@ package struct Testbed: Sendable {
             }
         }
         let needsGateway = scenario.steps.contains(where: \.fault.kind.needsGateways)
-        let new = try NewCluster(
+        var new = try NewCluster(
             plan: plan,
             allowFaults: allowFaults
                 || scenario.steps.contains { $0.fault.kind.isInsideNode || $0.fault.kind.isInsideGateway },
             participants: participants,
             banksAuthorise: scenario.load.mix == "clearing" && scenario.load.authorise != "never",
             gateways: scenario.gateways?.count ?? max(gateways, needsGateway ? 1 : 0))
+        new.hasSmallDisks = scenario.load.isIdle
         let (clients, sink) = AsyncStream.makeStream(of: SupervisorClient.self)
-        let owner = Task {
+        let owner = Task { [new] in
             defer { sink.finish() }
             let children = program.map { Supervisor.Program(path: $0) } ?? .own
             try await Supervisor.run(workspace, creating: new, cpus: cpus, program: children, progress: log) { client in
