@@ -91,7 +91,7 @@ extension RealProcesses {
             let detached = try cluster.mustRun(["cluster", "up", "--detach", "--console", "--console-port", "\(port)"])
             #expect(detached.out.contains("console: http://127.0.0.1:\(port)/#"), "\(detached)")
             try cluster.mustRun(["cluster"] + last)
-            #expect(cluster.processes.count == (last == ["down"] ? 0 : 6), "all but the nodes")
+            #expect(cluster.processes.count == (last == ["down"] ? 0 : 4), "supervisor, banks, gateway, console")
         }
     }
 }
