@@ -22,6 +22,10 @@ actor GatewayLoad {
     /// Any other outcome is a bug. With `debitDeclined`, for example, a gateway has not found a message.
     private static let outcomes: [Outcome] = [.accepted, .accountBlocked, .creditorTimeout, .creditorOffline]
 
+    /// How many orders may be in flight. Each needs a connection, and retries. Without a limit, the handshakes and
+    /// retries after an outage can take this process's CPU from the run, which then ends no fault and sees no recovery.
+    private static let mostInFlight = 128
+
     /// A `PUT` that is the same in each try.
     struct Order {
         let sender: ParticipantID
@@ -61,6 +65,9 @@ actor GatewayLoad {
     private var day = BusinessDay.none
     private var dayCount = 0
     private var openedDay = BusinessDay.none
+    private var inFlight = 0
+    /// The orders that wait until another one has ended, the oldest first.
+    private var waiting: [CheckedContinuation<Void, Never>] = []
 
     init(_ workspace: Workspace) { self.workspace = workspace }
 
@@ -110,7 +117,7 @@ actor GatewayLoad {
 
     // MARK: - Senders
 
-    /// An open loop: no payment waits for an earlier one.
+    /// An open loop: payments are ordered at this rate, whatever becomes of the earlier ones.
     private func send(rate: Int) async throws {
         try await withThrowingDiscardingTaskGroup { group in
             let start = ContinuousClock.now
@@ -163,6 +170,9 @@ actor GatewayLoad {
     /// Sends an order until it has a final outcome. Returns whether it is accepted.
     @discardableResult
     func submit(_ order: Order, at gateway: Int) async throws -> Bool {
+        if inFlight < Self.mostInFlight { inFlight += 1 } else { await withCheckedContinuation { waiting.append($0) } }
+        defer { if waiting.isEmpty { inFlight -= 1 } else { waiting.removeFirst().resume() } }
+        try Task.checkCancellation()
         if order.day < openedDay { books.retriesAcrossDays += 1 }
         return try await put(order.path, order.body, as: order.sender, at: gateway)
     }
