@@ -159,6 +159,15 @@ struct ProgramVerdictTests {
         expect(.noResponse, "at 22.0 s, outside any fault")
     }
 
+    @Test mutating func theBacklogOfAFaultMayTimeOut() {
+        request(at: 7.7, isAnswered: true)
+        request(at: 7.8, isAnswered: false)
+        request(at: 10, isAnswered: true)
+        program.payments[program.payments.count - 1].time = 14.9
+        request(at: 10.2, isAnswered: false)
+        #expect(found == [:])
+    }
+
     @Test mutating func aBankThatNeverRespondsFailsUnlessTheClusterStalls() {
         request(at: 38, isAnswered: false)
         expect(.noResponse, "at 38.0 s")

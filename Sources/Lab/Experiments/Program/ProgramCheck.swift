@@ -136,20 +136,25 @@ package struct ProgramCheck {
     }
 
     /// The requests that have timed out although nothing kept them from the program. After its start and after a
-    /// fault, a program may still wait to reconnect. So a request counts only when it has answered an earlier one
-    /// since then, or `patience` is over.
+    /// fault, a program may still wait to reconnect, and then has a backlog. So a request counts only when the program
+    /// has answered an earlier one promptly that was no part of this backlog, or `patience` is over.
     private var unanswered: [String] {
         let obstacles = faults.filter { ![.repeatEvents, .bank, .centralBank].contains($0.kind) }
         let answered = program.payments.filter(\.isAnswered).compactMap(\.requested)
+        let prompt = program.payments
+            .filter { $0.isAnswered && $0.time - ($0.requested ?? 0) < ProgramRecord.responseTime / 2 }
+            .compactMap(\.requested)
         return program.payments.filter { $0.hasTimedOut && !$0.wasLost }.compactMap { payment in
             guard let requested = payment.requested, payment.time < program.dueUntil ?? program.ended else {
                 return nil
             }
             let calm = obstacles.filter { $0.begin <= payment.time }.map { $0.caughtUp ?? .infinity }
                 .reduce(program.began, max)
+            // What a fault has held up reaches the ledger all at once, within two seconds of its end.
+            let isBack = prompt.contains { calm + 2 < $0 && $0 < requested }
             // A program that ends by itself may have stopped reading well before.
             guard program.dueUntil != nil || answered.contains(where: { $0 > requested }),
-                requested > calm + ProgramRecord.patience || answered.contains(where: { calm < $0 && $0 < requested }),
+                requested > calm + ProgramRecord.patience || isBack,
                 !hasStall(from: requested, to: payment.time)
             else { return nil }
             return "the request for \(payment.id) came \(moment(requested, [])), and timed out after "
