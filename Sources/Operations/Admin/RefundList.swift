@@ -8,8 +8,8 @@ import SuanpanWire
 ///
 /// The ledger keeps only their sum. So they are read from the notifications of the payee's shard, which decides them.
 package struct RefundList: Sendable {
-    /// A look-up must not keep a busy node reading its log for long.
-    private static let longestSearch = Duration.seconds(3)
+    /// A look-up must neither keep a busy node reading its log, nor hold back the outcome, for long.
+    private static let longestSearch = Duration.milliseconds(1_500)
     /// In microseconds: more than the ledger times of two shards differ.
     private static let clockMargin: UInt64 = 1_000_000
 
@@ -18,7 +18,7 @@ package struct RefundList: Sendable {
     /// False if the shard has not replied, or has logged too much since the payment. Then there may be more refunds.
     package private(set) var isComplete = false
 
-    /// Searches for three seconds at most.
+    /// Searches for 1.5 s at most.
     ///
     /// - Parameter viewer: whose certificate the client has; `nil` = a regulator's.
     /// - Returns: `nil` if the payment can have no refunds, or if the viewer is no party to them.
