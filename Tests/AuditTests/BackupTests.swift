@@ -44,7 +44,7 @@ struct BackupTests {
         func mark(_ index: LogIndex) -> LogEnd {
             LogEnd(shard, index: index, term: node.log.term(of: shard, at: index) ?? .zero, ledgerTime: .zero)
         }
-        var reply = BackupReply(founding: map.founding, mapNumber: map.number)
+        var reply = BackupReply(map)
         (reply.applied, reply.isCurrent) = (mark(last), true)
         switch request.part {
         case _ where request.mapNumber < map.number: reply.bytes = map.slab

@@ -162,6 +162,26 @@ struct MapTests {
         #expect(world.refusedConnections.first?.message.contains("another founding") == true)
     }
 
+    @Test("and sends no payment to a node of a sibling epoch, even of a higher one", arguments: UInt16(1)...2)
+    func siblingEpoch(number: UInt16) throws {
+        var world = small(isLazy: true)
+        var sibling = world.cluster.map
+        world.cluster.map.number = Term.start(of: Epoch(1)).next.rawValue
+        world.cluster.map.lineage = Lineage([EpochID(Epoch(1), random: 1)])
+        sibling.number = Term.start(of: Epoch(number)).next.rawValue
+        sibling.lineage = Lineage([EpochID(Epoch(number), random: 2)])
+        world.lead(1, 0)
+        world.submit(1)
+        world.step(50)
+        try #require(world.isAccepted(1))
+        world.cluster.nodes[1].map = sibling
+        world.lead(1, 1)
+        world.submit(2)
+        world.step(200)
+        #expect(!world.isAccepted(2) && world.cluster.nodes[1].submits == 0)
+        #expect(world.refusedConnections.first?.message.contains("another history") == true)
+    }
+
     @Test("and sends a newcomer only the requests that name it")
     func newcomer() throws {
         var world = small(isLazy: true)

@@ -125,14 +125,11 @@ final class ScriptedCluster {
             let number = (nodes[node].map ?? map).number
             let replica = ReplicaID(topology.nodes[node].id.rawValue)
             let digest = TopologyDigest(map.fixed, founding: nodes[node].founding)
-            reply(connection, at: node) {
-                Hello(
-                    cluster: topology.cluster, side: .node, replica: replica, name: "scripted", mapNumber: number,
-                    digest: digest
-                )
-                .encode(
-                    request: 0, into: &$0)
-            }
+            var hello = Hello(
+                cluster: topology.cluster, side: .node, replica: replica, name: "scripted", mapNumber: number,
+                digest: digest)
+            hello.lineage = (nodes[node].map ?? map).lineage
+            reply(connection, at: node) { hello.encode(request: 0, into: &$0) }
         case .submit:
             guard let submit = try? Submit.decode(body) else { preconditionFailure("a submit that cannot be read") }
             nodes[node].submits += 1

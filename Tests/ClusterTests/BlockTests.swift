@@ -46,6 +46,7 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "restart", "\(replicas[0])"])
         let recovered = try cluster.mustRun(["cluster", "recover", "--accept-loss"])
         #expect(recovered.out.contains("repeat the last changes of the directory"), "\(recovered)")
+        try cluster.mustRun(["cluster", "resume-payments", "--force"])
         #expect(try block("list").contains(token), "the directory has recalled the blocks")
         try block("add", "21", "--account", "555", "--scope", "receiving")
         let status = try cluster.status()

@@ -70,10 +70,25 @@ extension RealProcesses {
         #expect(final.contains(try cluster.launch([binary, "node"]).wait().code), "usage")
     }
 
+    @Test func theBackupUnitRunsWithOnlyItsFiles() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, ownNetwork: true)
+        defer { cluster.end() }
+        #expect(try cluster.generate("systemd").code == 0)
+        let machine = try Machine(beside: cluster, name: "vault")
+        let certificates = ["ca.pem", "revoked.pem", "backup.pem", "backup.key"].map { "certificates/\($0)" }
+        for name in ["topology.yaml"] + certificates {
+            try machine.write("/var/lib/suanpan/backup/\(name)", cluster.text(name))
+        }
+        let start = try #require(Self.settings(cluster.text("../systemd/suanpan-backup.service"))["ExecStart"])
+        let arguments = start.components(separatedBy: " ").dropFirst().map(machine.moved)
+        let backup = try cluster.launch(machine.isolated(["env", "-i", LocalCluster.binary()] + arguments))
+        try backup.awaitWhileRunning("a backup that can be restored") { try cluster.backupAge() != nil }
+    }
+
     @Test func systemdFindsTheUnitsHardened() throws {
         let cluster = try LocalCluster()
         defer { cluster.end() }
-        for unit in ["suanpan-node@.service", "suanpan-gateway.service"] {
+        for unit in ["suanpan-node@.service", "suanpan-gateway.service", "suanpan-backup.service"] {
             let file = "\(Self.repository)/cluster/systemd/\(unit)"
             // The threshold is in tenths: an exposure of at most 2.4.
             let judged = try cluster.launch(["systemd-analyze", "security", "--offline=true", "--threshold=24", file])
@@ -176,7 +191,7 @@ extension RealProcesses {
         #expect(generated.code == 0, "\(generated)")
         let file = try Yams.load(yaml: cluster.text("../compose/compose.yaml"))
         let services = try #require(Self.find("services", in: file) as? [String: [String: Any]])
-        #expect(services.keys.sorted() == ["node-1", "node-2", "node-3"])
+        #expect(services.keys.sorted() == ["backup", "node-1", "node-2", "node-3"])
         let network = Self.find("networks.nodes.ipam.config.0", in: file) as? [String: String]
         #expect(network == ["subnet": "198.51.100.0/24", "gateway": "198.51.100.254"])
 
@@ -185,7 +200,10 @@ extension RealProcesses {
             let added = try cluster.launch(["ip", "address", "add", address, "dev", "lo"]).wait()
             #expect(added.code == 0, "\(added)")
         }
+        try FileManager.default.createDirectory(
+            atPath: "\(cluster.directory)/backup", withIntermediateDirectories: true)
         for (name, service) in services {
+            let (settings, data) = name == "backup" ? ("topology.yaml", name) : ("\(name)/node.yaml", "\(name)/data")
             #expect(service["read_only"] as? Bool == true)
             #expect(service["cap_drop"] as? [String] == ["ALL"])
             #expect(service["security_opt"] as? [String] == ["no-new-privileges:true"])
@@ -196,9 +214,9 @@ extension RealProcesses {
                 binds.append((source, target, volume["read_only"] as? Bool == true))
             }
             let certificates = ["ca.pem", "revoked.pem", "\(name).pem", "\(name).key"].map { "certificates/\($0)" }
-            let readable = (["\(name)/node.yaml"] + certificates).map { "\(cluster.directory)/\($0)" }
+            let readable = ([settings] + certificates).map { "\(cluster.directory)/\($0)" }
             #expect(binds.filter { $0.isReadOnly }.map { $0.source } == readable)
-            #expect(binds.filter { !$0.isReadOnly }.map { $0.source } == ["\(cluster.directory)/\(name)/data"])
+            #expect(binds.filter { !$0.isReadOnly }.map { $0.source } == ["\(cluster.directory)/\(data)"])
 
             let command = try #require(service["command"] as? [String])
             #expect(command[0] == "suanpan" && service["user"] is String)
@@ -207,13 +225,14 @@ extension RealProcesses {
             _ = try cluster.launch(container.isolated([LocalCluster.binary()] + here, binds: binds))
         }
         try cluster.mustRun(["cluster", "init"])
-        for (name, service) in services {
+        for (name, service) in services where name != "backup" {
             let check = try #require(Self.find("healthcheck.test", in: service) as? [String])
             #expect(check[0] == "CMD")
             try eventually("\(name) is healthy") { try cluster.launch(Array(check.dropFirst())).wait().code == 0 }
         }
         // An operator reaches the nodes from outside.
         try cluster.mustRun(["window", "calendar"])
+        try eventually("a backup that can be restored") { try cluster.backupAge() != nil }
     }
 
     /// They have four parts, as IPv4 addresses have, and differ only in the last one.
@@ -259,6 +278,6 @@ extension RealProcesses {
         }
         #expect(try cluster.generate("systemd").code == 0)
         let again = try cluster.generate("systemd")
-        #expect(again.code == 64 && again.error.contains("suanpan-gateway.service exists already"), "\(again)")
+        #expect(again.code == 64 && again.error.contains("suanpan-backup.service exists already"), "\(again)")
     }
 }

@@ -82,7 +82,7 @@ extension RealProcesses {
 
 extension LocalCluster {
     /// The wallet needs no gateway this way, because the test kills them.
-    fileprivate func wallet() async throws -> SuanpanClient {
+    func wallet() async throws -> SuanpanClient {
         let files = "\(path)/certificates"
         return try await SuanpanClient.connect(
             to: [node(1).address], authority: "\(files)/ca.pem", certificate: "\(files)/participant-3003.pem",
@@ -90,7 +90,7 @@ extension LocalCluster {
     }
 
     /// Waits until exactly one gateway runs the provider.
-    fileprivate func provider() throws -> (pid: Int32, metrics: String) {
+    func provider() throws -> (pid: Int32, metrics: String) {
         var running: [(Int32, String)] = []
         try eventually("one provider") {
             running = try (status().gateways ?? []).compactMap { gateway in
@@ -103,17 +103,18 @@ extension LocalCluster {
     }
 
     /// The states of all exchanges, sorted.
-    fileprivate func exchanges() throws -> [String] {
+    func exchanges() throws -> [String] {
         try run("exchange", "list", "--json").out.matches(of: /"state":"(\w+)"/).map { String($0.1) }.sorted()
     }
 }
 
 extension SuanpanClient {
     /// CNY 77.50 cost EUR 10.00. Returns the outcome of the source leg, and the id of the destination leg.
-    fileprivate func exchange(price: UInt64 = 1_000, timeout: Duration = .seconds(30)) async throws -> (
-        outcome: SuanpanClearingModel.Outcome?, leg: TransactionID
-    ) {
-        let id = try await newID(debtor: ParticipantID(3003), instructing: ParticipantID(3003))
+    func exchange(
+        _ known: TransactionID? = nil, price: UInt64 = 1_000, timeout: Duration = .seconds(30)
+    ) async throws -> (outcome: SuanpanClearingModel.Outcome?, leg: TransactionID) {
+        let new = try await newID(debtor: ParticipantID(3003), instructing: ParticipantID(3003))
+        let id = known ?? new
         let order = ExchangeOrder(amount: 7_750, payee: ParticipantID(2), provider: ParticipantID(3005))
         _ = try await submit(
             .sourceLeg(id, paying: price, currency: 978, to: ParticipantID(3004), for: order, timeout: timeout))

@@ -30,6 +30,7 @@ extension RealProcesses {
         for node in lost { try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data") }
         try cluster.restart(.node(kept))
         try cluster.mustRun(["cluster", "recover", "--accept-loss"])
+        try cluster.mustRun(["cluster", "resume-payments", "--force"])
         #expect(try cluster.run("cluster", "status").out.contains("the difference after the loss is not booked"))
 
         let shown = try cluster.run("settle", "--confirm", "0000000000000000")

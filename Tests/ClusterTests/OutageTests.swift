@@ -141,6 +141,7 @@ extension RealProcesses {
         let interrupted = try recover.wait()
         #expect([0, 130].contains(interrupted.code), "\(interrupted)")
         try cluster.mustRun(["cluster", "recover", "--accept-loss"])
+        try cluster.mustRun(["cluster", "resume-payments", "--force"])
         #expect(try cluster.submit(Payment(sequence: 9)).code == 0)
         // Each shard has one replica now, and all of them are on a node that runs.
         try cluster.settleDifference()

@@ -201,6 +201,15 @@ package final class Scenario {
     /// Sends a command to the leader of a group.
     package func operate(_ operation: Operation, shard: ShardID) { perform(OperateRequest(operation), shard) }
 
+    /// Ends the wait of all recovered shards that have a leader.
+    package func resumePayments(_ reason: ResumeReason = .forced) {
+        let epoch = cluster.running.compactMap { $0.engine?.map.epoch }.max() ?? .zero
+        for shard in cluster.topology.placements.map(\.shard) {
+            operate(.resumePayments(shard: shard, epoch: epoch, reason), shard: shard)
+        }
+        cluster.run(milliseconds: 50)
+    }
+
     /// Waits until a machine that has started on an empty disk votes in all its groups.
     package func awaitVotes(
         of machine: EngineCluster.Machine, sourceLocation: SourceLocation = #_sourceLocation
@@ -223,11 +232,12 @@ package final class Scenario {
     /// - Parameter interrupts: ends the recovery before a step.
     package func recover(
         lost: [NodeID] = [], isForced: Bool = false, recorded: Epoch = .zero,
-        interrupts: (DisasterRecovery.Step) -> Bool = { _ in false }
+        hasCentralBank: Bool = false, interrupts: (DisasterRecovery.Step) -> Bool = { _ in false }
     ) -> DisasterRecovery.Step {
         var recovery = DisasterRecovery(
             nodes: cluster.topology.nodes, lost: lost, isForced: isForced, recorded: recorded,
             number: cluster.now.rawValue, now: cluster.now)
+        recovery.hasCentralBank = hasCentralBank
         let end = cluster.now + .seconds(30)
         while cluster.now < end, !interrupts(recovery.step) {
             switch recovery.step {

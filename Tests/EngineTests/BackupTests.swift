@@ -8,10 +8,10 @@ import Testing
 
 @Suite("Backup and restore")
 struct BackupTests {
-    private let runs: RunScenario
-    private let files = MemoryBackupFiles()
-    private var scenario: Scenario { runs.scenario }
-    private var cluster: EngineCluster { runs.cluster }
+    let runs: RunScenario
+    let files = MemoryBackupFiles()
+    var scenario: Scenario { runs.scenario }
+    var cluster: EngineCluster { runs.cluster }
 
     init() throws { runs = try RunScenario { $0.repairReplyBytes = 8 << 10 } }
 
@@ -27,12 +27,12 @@ struct BackupTests {
         return client.reply(to: 1)
     }
 
-    private func follower(seed: UInt64 = 1) throws -> BackupFollower {
+    func follower(seed: UInt64 = 1) throws -> BackupFollower {
         try BackupFollower(
             files, cluster: cluster.topology.cluster, nodes: cluster.topology.nodes, seed: seed, now: cluster.now)
     }
 
-    private func run(_ followers: BackupFollower...) {
+    func run(_ followers: BackupFollower...) {
         for _ in 0..<3 {
             cluster.run(milliseconds: 150)
             for follower in followers {
@@ -44,7 +44,7 @@ struct BackupTests {
         }
     }
 
-    private func wipe(_ nodes: [NodeID]) {
+    func wipe(_ nodes: [NodeID]) {
         for node in nodes { cluster.kill(node) }
         for node in nodes {
             cluster.wipe(node)
@@ -58,10 +58,10 @@ struct BackupTests {
     ///   - limit: it is interrupted after so many.
     ///   - sent: is called after each request of the recovery itself.
     @discardableResult
-    private func restore(isForced: Bool = false, limit: Int = .max, sent: (RecoveryRequest) -> Void = { _ in }) throws
+    func restore(isForced: Bool = false, limit: Int = .max, sent: (RecoveryRequest) -> Void = { _ in }) throws
         -> Int
     {
-        let backup = try VerifiedBackup(files)
+        let backup = try VerifiedBackup(salvaging: files)
         var recovery = DisasterRecovery(
             nodes: cluster.topology.nodes, lost: [], backup: backup.content, isForced: isForced, recorded: .zero,
             number: cluster.now.rawValue, now: cluster.now)
@@ -95,7 +95,7 @@ struct BackupTests {
         }
     }
 
-    private func restoreAll(limit: Int? = nil) throws {
+    func restoreAll(limit: Int? = nil) throws {
         wipe(cluster.machines.map(\.node))
         if let limit { try restore(limit: limit) }
         try restore()
@@ -103,7 +103,7 @@ struct BackupTests {
         try cluster.require(cluster.allGroupsAreLed && cluster.daysAreOpen)
     }
 
-    private func passDays(_ count: Int) throws {
+    func passDays(_ count: Int) throws {
         for _ in 0..<count {
             cluster.jump(days: 1)
             try cluster.require(cluster.allGroupsAreLed && cluster.daysAre { $0.contains(scenario.day) })
@@ -117,7 +117,7 @@ struct BackupTests {
         return []
     }
 
-    private func names(_ kind: String) -> [String] { files.names().filter { $0.hasPrefix(kind) } }
+    func names(_ kind: String) -> [String] { files.names().filter { $0.hasPrefix(kind) } }
 
     @Test("old ids get their old answers after all disks were lost twice, and the backup follows")
     func allDisks() throws {
@@ -242,6 +242,106 @@ struct BackupTests {
         #expect(problems.contains(.gap(RunScenario.shard, before: logs[2])))
         run(try self.follower(seed: 2))
         #expect(problems == [])
+    }
+
+    /// The days pass with a cut-off and a settlement each, and with one payment.
+    private func passQuietDays(_ days: Range<UInt32>, _ follower: BackupFollower) throws {
+        for day in days {
+            cluster.jump(days: 1)
+            try cluster.require(cluster.allGroupsAreLed && cluster.daysAre { $0.contains(scenario.day) })
+            cluster.run(milliseconds: 2_200)
+            try runs.fill(1)
+            try #require(scenario.perform(.cutOff(WindowID(day + 3)))?.result == .done)
+            try #require(scenario.perform(.settled(WindowID(day + 2), digest: 1))?.result == .done)
+            run(follower)
+        }
+    }
+
+    @Test("quiet shards keep no old file, and every kind of file is fetched again")
+    func quietShards() throws {
+        let follower = try follower()
+        follower.place = "vault:/saved"
+        _ = try runs.payLongAgo()
+        try runs.fill(200)
+        try scenario.settleFirstWindow()
+        run(follower)
+        try passQuietDays(0..<1, follower)
+        let old = names("log")
+        try passQuietDays(1..<10, follower)
+        #expect(old.allSatisfy { files.files[$0] == nil } && problems == [] && follower.takeLostFiles() == [])
+
+        for kind in ["refunds", "checkpoint-00001", "checkpoint-00000", "base", "map", "log"] {
+            for isDeleted in [false, true] {
+                let name = try #require(filesInUse(kind).last, "\(kind)")
+                if isDeleted { files.remove(name) } else { files.files[name]![20] ^= 1 }
+                expectRepair(by: follower, of: name)
+            }
+        }
+        files.remove(try #require(filesInUse("log").first))
+        expectRepair(by: follower, of: "entries that the nodes need no more")
+        files.files = [:]
+        expectRepair(by: follower, of: "all files")
+        try restoreAll()
+        #expect(
+            try runs.decide([runs.refund(41, 2), runs.refund(40, 3)]).map(\.outcome) == [.refundExceeded, .accepted])
+    }
+
+    /// Without those that were set aside, and without checkpoints that no base names.
+    private func filesInUse(_ kind: String) -> [String] {
+        let bases = names("base").map { "checkpoint\($0.dropFirst(4)).state" }
+        return names(kind).filter { !$0.hasSuffix(".damaged") && (!$0.hasPrefix("check") || bases.contains($0)) }
+    }
+
+    private func expectRepair(by follower: BackupFollower, of what: String) {
+        follower.tick()
+        #expect(follower.ends == nil && follower.age(now: cluster.now) == nil, "\(what)")
+        #expect(!follower.takeLostFiles().isEmpty, "\(what)")
+        run(follower)
+        #expect(follower.ends != nil, "\(what)")
+        #expect(problems == [], "\(what)")
+    }
+
+    @Test("only the lost entries are fetched again, and a damaged file stays until then")
+    func scrub() throws {
+        let follower = try follower()
+        for count: UInt64 in [1, 1, 60] {
+            try runs.fill(count)
+            run(follower)
+        }
+        let (name, written) = (names("log")[1], follower.writtenBytes)
+        let size = try #require(files.files[name]).count
+        files.files[name]![size - 1] ^= 1
+        for _ in 0..<2 { follower.tick() }
+        #expect(files.files[name] != nil)
+        expectRepair(by: follower, of: name)
+        #expect(files.files[name + ".damaged"] != nil && follower.writtenBytes - written < 2 * size)
+
+        var other = try VerifiedBackup(files).content.map
+        (other.founding, other.number) = (other.founding &+ 1, other.number + 1)
+        try files.save(other)
+        run(follower)
+        let foreign = try #require(names("map").last)
+        #expect(follower.ends == nil && follower.problem == .foreign(foreign))
+        files.remove(foreign)
+        run(follower)
+        #expect(follower.ends != nil)
+    }
+
+    @Test("the nodes know the age of the backup, and remember its place")
+    func knownToTheCluster() throws {
+        let (one, two) = (try follower(), try follower(seed: 2))
+        (one.place, two.place) = ("vault:/one", "vault:/two")
+        #expect(try runs.leader.engine?.backup == nil)
+        for _ in 0..<4 { run(one, two) }
+        try cluster.require(cluster.machines.allSatisfy { $0.engine?.map.backup == one.place })
+        #expect(try runs.leader.engine?.map.number == 2)
+        cluster.run(milliseconds: 12_000)
+        #expect(try #require(runs.leader.engine?.backup?.ageSeconds) >= 12)
+        run(two)
+        try cluster.require(cluster.machines.allSatisfy { $0.engine?.map.backup == two.place })
+        #expect(try #require(runs.leader.engine?.backup?.ageSeconds) < 3)
+        try runs.restart {}
+        #expect(try runs.leader.engine?.backup == NodeStatus.Backup(place: "vault:/two", ageSeconds: nil))
     }
 
     @Test("two processes, and a target that is full for a while, lose nothing")

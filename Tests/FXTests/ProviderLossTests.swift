@@ -26,7 +26,7 @@ struct ProviderLossTests {
 
     /// Returns the provider's next records.
     private func lose(_ legs: Instruction..., after time: WallTime = .zero) throws -> [Instruction] {
-        let forks = legs.map { Fork(of: slots.route($0.id), in: Epoch(1), time: time, next: .zero) }
+        let forks = legs.map { Fork(of: slots.route($0.id), in: EpochID(Epoch(1), random: 1), time: time, next: .zero) }
         try world.book.forget(exchange, after: forks, in: slots)
         return try world.book.takeSteps().map(\.record)
     }

@@ -35,7 +35,7 @@ extension Inbox {
             Batch(
                 for: participants, shard: ShardID(shard), ordinals: range, lines: lines,
                 gapsThrough: mayHaveGaps ? testDay : nil,
-                epoch: Epoch(epoch)),
+                epoch: epochID(epoch)),
             generation: coverage(of: participants).generation)
     }
 
@@ -103,9 +103,9 @@ final class InboxTests: Sendable {
     /// Each shard has the ordinals below `kept[epoch]` of an older epoch. Those below 3 are of epoch 0.
     private static func forks(in present: UInt16, kept: [UInt64]) -> Inbox.Forks {
         { shard, old in
-            let next = kept[Int(old.rawValue)]
-            let time = line(next - 1, epoch: next > kept[0] ? old.rawValue : 0).decision.ledgerTime
-            return Fork(of: shard, in: Epoch(present), time: time, next: Ordinal(next))
+            let next = kept[Int(old.number.rawValue)]
+            let time = line(next - 1, epoch: next > kept[0] ? old.number.rawValue : 0).decision.ledgerTime
+            return Fork(of: shard, in: epochID(present), time: time, next: Ordinal(next))
         }
     }
 
@@ -117,7 +117,7 @@ final class InboxTests: Sendable {
         let some = try await inbox.page(of: two, after: before, limit: 2).next
         let all = try await inbox.page(of: two, after: before).next
         let poll = Task { try await inbox.page(of: two, after: all, limit: 200, wait: .seconds(600), forks: forks) }
-        try await inbox.enter(Epoch(1), of: ShardID(1), for: [one, two], forks: forks)
+        try await inbox.enter(epochID(1), of: ShardID(1), for: [one, two], forks: forks)
         let first = try await poll.value
         #expect(first.lost == (50..<250).reversed().map { line($0) } && first.lines.isEmpty)
 
@@ -139,10 +139,10 @@ final class InboxTests: Sendable {
         let (inbox, forks) = (try open(), Self.forks(in: 2, kept: [3, 6]))
         try await inbox.add((0..<9).map { line($0) }, 0..<9)
         let oldest = try await inbox.page(of: two, after: nil).next
-        try await inbox.enter(Epoch(1), of: ShardID(1), for: [one, two], forks: Self.forks(in: 1, kept: [3]))
+        try await inbox.enter(epochID(1), of: ShardID(1), for: [one, two], forks: Self.forks(in: 1, kept: [3]))
         try await inbox.add((3..<9).map { line($0, epoch: 1) }, 3..<9, epoch: 1)
         let newer = try await inbox.page(of: two, last: 0).next
-        try await inbox.enter(Epoch(2), of: ShardID(1), for: [one, two], forks: forks)
+        try await inbox.enter(epochID(2), of: ShardID(1), for: [one, two], forks: forks)
         let page = try await inbox.page(of: two, after: oldest, forks: forks)
         #expect(page.lost == (3..<9).reversed().map { line($0) })
         #expect(try await inbox.page(of: two, after: page.next).lines == (3..<6).map { line($0, epoch: 1) })
@@ -154,7 +154,7 @@ final class InboxTests: Sendable {
         try await ahead.add((0..<6).map { line($0) }, 0..<6)
         let cursor = try await ahead.page(of: two, after: nil).next
         let log = (0..<3).map { line($0) } + (3..<9).map { line($0, epoch: 1) }
-        try await behind.enter(Epoch(1), of: ShardID(1), for: [one, two], forks: forks)
+        try await behind.enter(epochID(1), of: ShardID(1), for: [one, two], forks: forks)
         try await behind.add(log, 0..<9, epoch: 1)
         let refused = try await behind.page(of: two, after: cursor, forks: forks)
         #expect(refused.hasGap && refused.lost.isEmpty)
@@ -163,11 +163,18 @@ final class InboxTests: Sendable {
         #expect(try await ahead.page(of: two, after: refused.next).lines.isEmpty)
     }
 
+    @Test func aCursorKeepsTheIDOfItsEpoch() {
+        let topology = ClusterTopology.sample(nodes: 3, shards: 1)
+        let texts = ["1_abc", "1_abd"].map { "\(topology.cluster).\(one).5.6.\($0)-7" }
+        #expect(texts.map { EventCursor($0, of: one, in: topology)?.description } == texts)
+        #expect(EventCursor("\(topology.cluster).\(one).5.6.1_-7", of: one, in: topology) == nil)
+    }
+
     @Test func theLastReportsAreCopiedAgainInANewEpoch() async throws {
         let (inbox, home) = (try open(), topology.slots.home(of: two))
         let sums = SettlementRow(participant: two, currency: 156, credits: 5)
         for window: UInt32 in [1, 70] { try await inbox.keep([[sums]], of: WindowID(window), on: testDay) }
-        try await inbox.enter(Epoch(1), of: home, for: [two], forks: Self.forks(in: 1, kept: [3]))
+        try await inbox.enter(epochID(1), of: home, for: [two], forks: Self.forks(in: 1, kept: [3]))
         #expect(try await !inbox.keep([[sums]], of: WindowID(70), on: testDay))
         #expect(try await inbox.lastReport(of: [two]) == WindowID(1))
         #expect(try await inbox.keep([[sums]], of: WindowID(70), in: Epoch(1), on: testDay))
@@ -294,3 +301,5 @@ final class InboxTests: Sendable {
         }
     }
 }
+
+private func epochID(_ number: UInt16) -> EpochID { EpochID(Epoch(number), random: UInt64(number) << 62) }

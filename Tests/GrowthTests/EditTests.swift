@@ -26,7 +26,7 @@ struct EditTests {
             (.decommission([NodeID(9)]), "there is no node 9: the nodes are 1, 2, 3"),
             (.decommission([NodeID(1)]), "too few connected nodes stay for 3 replicas; add a node in city1"),
             (.keep([NodeID(1)]), "not being decommissioned"), (.deadAfter(seconds: 0), "1 second to 30 days"),
-            (.readdress(node(9, in: 1)), "there is no node 9"), (.readdress(moved), "node 2 has the address"),
+            (.readdress([node(9, in: 1)]), "there is no node 9"), (.readdress([moved]), "node 2 has the address"),
         ]
         let world = try World()
         for (edit, reason) in cases { #expect(refusal(edit, in: world).contains(reason), "\(edit)") }
@@ -74,7 +74,7 @@ struct EditTests {
         var world = try World()
         var moved = node(1, in: 7)
         moved.address = "10.9.9.9"
-        #expect(try world.edit(.readdress(moved)).moves.isEmpty)
+        #expect(try world.edit(.readdress([moved])).moves.isEmpty)
         #expect(world.map.topology.nodes[0].address == "10.9.9.9" && world.map.topology.nodes[0].city == "city1")
     }
 

@@ -3,16 +3,19 @@ import SuanpanGrowth
 import SuanpanWire
 import Testing
 
-func node(_ id: UInt32, in city: Int, dataCentre: Int = 0) -> TopologyNode {
+func node(_ id: UInt32, in city: Int, dataCentre: Int = 0, on machine: String? = nil) -> TopologyNode {
     TopologyNode(
         id: NodeID(id), city: "city\(city)", dataCentre: "dc\(dataCentre)", address: "10.0.0.\(id)", port: 7400,
-        adminPort: 7500)
+        adminPort: 7500, machine: machine)
 }
 
 /// Nodes 1, 2, … in the cities 1, 2, 0, 1, …
 func topology(nodes count: Int = 3, shards: Int = 4, replicas: Int = 3) throws -> ClusterTopology {
-    let nodes = (1...count).map { node(UInt32($0), in: $0 % 3) }
-    return ClusterTopology(
+    try topology(of: (1...count).map { node(UInt32($0), in: $0 % 3) }, shards: shards, replicas: replicas)
+}
+
+func topology(of nodes: [TopologyNode], shards: Int, replicas: Int) throws -> ClusterTopology {
+    ClusterTopology(
         cluster: ClusterID(high: 1, low: 2), nodes: nodes,
         placements: try ShardPlacement.spread(shardCount: shards, replicas: replicas, nodes: nodes),
         slots: SlotMap(shardCount: shards), calendar: ClearingCalendar())
@@ -35,7 +38,11 @@ struct World {
     var random: SeededRandom
 
     init(nodes: Int = 3, shards: Int = 4, replicas: Int = 3, seed: UInt64 = 1) throws {
-        map = ClusterMap(try topology(nodes: nodes, shards: shards, replicas: replicas), founding: 1)
+        self.init(try topology(nodes: nodes, shards: shards, replicas: replicas), seed: seed)
+    }
+
+    init(_ topology: ClusterTopology, seed: UInt64 = 1) {
+        map = ClusterMap(topology, founding: 1)
         members = map.topology.placements.map(\.nodes)
         sizes = members.map { _ in 100 }
         loads = members.map { _ in 0 }
@@ -104,6 +111,8 @@ struct World {
         }
         #expect(cities(next).count >= cities(map).count && cities(next).max()! <= cities(map).max()!, "\(change)")
         #expect(map.wanted(shard).contains(from) && !map.wanted(shard).contains(to), "\(change)")
+        let machines = next.wanted(shard).map { next.topology.node($0)?.machineName }
+        #expect(Set(machines).count == machines.count, "\(change)")
         #expect(!down.contains(to) && !map.leaving.contains(to), "\(change)")
         #expect(next.shards(of: to).count { !members[Int($0.rawValue)].contains(to) } <= 1, "\(change)")
         #expect(next.wanted(shard).count { !members[Int(shard.rawValue)].contains($0) } <= 1, "\(change)")

@@ -118,6 +118,9 @@ done
 fired=$(query "last_over_time(ALERTS{alertstate='firing'}[10m])")
 [ -z "$fired" ] || fail "alerts fire although the cluster is healthy:"$'\n'"$fired"
 await "full availability" finds "cluster:suanpan_availability:ratio == 1"
+await_alerts NoBackup
+"$suanpan" backup "$work/backup" --admin "$backup_address" >"$work/backup.log" 2>&1 &
+started+=($!)
 await "no alert" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillingUp|Slow)'})"
 
 # The wallet and the issuer get no refund any more.
@@ -145,8 +148,6 @@ await_alerts DiskFull DiskFillingUp ReplicaNotVoting GatewayCertificateExpiring
 await_alerts CardBooksDiffer ExchangeUnresolved
 rm "$SUANPAN_DIR/gateway/exchanges.sqlite"
 await_alerts ProviderDown
-"$suanpan" backup "$work/backup" --admin "$backup_address" >"$work/backup.log" 2>&1 &
-started+=($!)
 # Two of three cities.
 "$suanpan" cluster kill 1,2,3,4 >/dev/null
 await_alerts NoLeader NodeDown GatewayCheckFailing GatewayBehind BackupBehind AvailabilityBurn
@@ -169,7 +170,8 @@ await_alerts NodeIrreplaceable
 "$suanpan" cluster add-node --city "$(query "up{node='3'}" | grep -oP 'city="\K[^"]+')" >/dev/null
 "$suanpan" cluster decommission 3 >/dev/null
 await "the replicas of node 4" finds "suanpan_replicas_held{node='4'} == 2"
-await "no alert after the move" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillingUp|Slow)|SuanpanFaultActive'})"
+await "no alert after the move" \
+    finds "absent(ALERTS{alertname!~'Suanpan(DiskFillingUp|DiskSlow|FaultActive|NoBackup)'})"
 
 # Node 1 has the directory and shard 2, and node 2 has shard 1. No bank responds.
 begin --nodes 2 --shards 2 --replicas 1

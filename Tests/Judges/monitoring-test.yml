@@ -116,6 +116,7 @@ tests:
           - {labels: '{alertname="SuanpanReplicaNotVoting"}', value: 1}
           - {labels: '{alertname="SuanpanMoveStuck"}', value: 2}
           - {labels: '{alertname="SuanpanMapStale"}', value: 1}
+          - {labels: '{alertname="SuanpanNoBackup"}', value: 1}
           - {labels: '{alertname="SuanpanFaultActive"}', value: 1}
           - {labels: '{alertname="SuanpanEntriesMissing"}', value: 2}
           - {labels: '{alertname="SuanpanVersionMismatch"}', value: 1}
@@ -204,6 +205,8 @@ tests:
       # Node 4 is always scraped before it has the next map.
       - {series: 'suanpan_map_number{node="1"}', values: 2+1x200 202+0x280}
       - {series: 'suanpan_map_number{node="4"}', values: 1+1x200 202+0x280}
+      # The backup stops for five minutes.
+      - {series: 'suanpan_backup_age_seconds{node="1"}', values: 1+0x40 16+15x20 1+0x420}
     promql_expr_test:
       - expr: last_over_time(ALERTS{alertstate="firing"}[2h])
         eval_time: 2h

@@ -59,7 +59,7 @@ import Testing
         harness.reopen()
         harness.settle()
         #expect(harness.events.refusal == .unsupportedVersion(2, file: .identity))
-        #expect("\(harness.events.refusal!)".contains("identity has format version 2, this program reads 11"))
+        #expect("\(harness.events.refusal!)".contains("identity has format version 2, this program reads 12"))
     }
 
     @Test func theSegmentsSpeakWhereTheIdentityIsLost() throws {

@@ -170,7 +170,7 @@ struct ClusterHealthTests {
     func moneyThatCannotMoveIsNotHealthy(kind: Blocker.Kind) throws {
         var status = try ClusterStatus.sample()
         status.blockers = [.init(shards: [1, 2], Blocker(kind, "it waits", do: "suanpan settle"))]
-        let stops = [.clockAheadOfLog, .ordinalsUsedUp, .rulesAwaited].contains(kind)
+        let stops = [.clockAheadOfLog, .ordinalsUsedUp, .rulesAwaited, .transfersAwaited, .voterAwaited].contains(kind)
         let head = stops ? "down: shards 1 2 cannot clear payments\n" : "degraded: "
         #expect(status.health.text(in: here) == head + "in shards 1 2, it waits: suanpan settle\n")
         #expect(status.isOperational == !stops && JSON.text(status).contains("\"kind\":\"\(kind)\""))

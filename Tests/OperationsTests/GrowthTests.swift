@@ -47,10 +47,15 @@ struct GrowthTests {
 
     @Test func theWorkspaceFollowsOnlyNewerMaps() throws {
         var map = moving
+        var expected = map.topology
+        expected.nodes[0].address = "127.0.0.9"
+        try workspace.readdress([expected.nodes[0]])
         map.topology.nodes[0].address = "192.0.2.1"
+        map.topology.nodes[1].address = "192.0.2.2"
+        expected.nodes[1].address = "192.0.2.2"
         try workspace.follow(map)
         try workspace.follow(ClusterMap(topology, founding: 1))
-        #expect(try workspace.topology() == moving.topology, "a known node keeps the address that the user wrote")
+        #expect(try workspace.topology() == expected, "only an address that the user wrote is kept")
         #expect(try workspace.state().nodes.map(\.id) == [1, 2, 3, 4])
     }
 

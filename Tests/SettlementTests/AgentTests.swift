@@ -8,7 +8,7 @@ import Testing
 final class AgentTests {
     private let first = WindowID(1)
     private let debtor = ParticipantID(104)
-    private var agent = SettlementAgent(cluster: testCluster, shards: 2)
+    private var agent = SettlementAgent(cluster: testCluster, shards: 2, slots: SlotMap(shardCount: 2))
     private var bank = CentralBank()
     private let reports = [
         report(1, [row(104, debits: 5_200, due: 5_300), row(1_048_680, debits: 100)], window: 1),

@@ -11,7 +11,7 @@ final class DifferenceTests {
     private static let agent = ParticipantID(30)
     private static let day = BusinessDay(20_780)
 
-    private var agent = SettlementAgent(cluster: testCluster, shards: 1)
+    private var agent = SettlementAgent(cluster: testCluster, shards: 1, slots: SlotMap(shardCount: 1))
     private var bank = CentralBank()
 
     @Test func theBooksAgreeAfterRandomLosses() throws {
@@ -52,8 +52,9 @@ final class DifferenceTests {
 
     private func begin(open: UInt32) throws {
         _ = try agent.received(windows(open: open))
-        _ = try visit()
         _ = try agent.received(sums())
+        _ = try visit()
+        if case .resume = agent.step { _ = agent.received(OperateReply(.done)) }
     }
 
     /// The ledger has lost window 1, except for the payment of 100. The directory had not heard of the default.
@@ -63,7 +64,7 @@ final class DifferenceTests {
         try begin(open: 1)
         _ = try visit()
         for open in UInt32(2)...3 {
-            #expect(agent.step == .windows(.cutOff(WindowID(open))))
+            #expect(agent.step == .windows(.cutOffDifference(WindowID(open))))
             _ = try agent.received(windows(open: open))
         }
         _ = try agent.received(
@@ -101,9 +102,33 @@ final class DifferenceTests {
             agent.received(unknown, of: records[0].id)
             _ = agent.received(position)
             #expect(try visit() == (round == 1 ? .advanced : .waiting(WindowID(1), .transfer(owner.id, unknown))))
+            // A missing deposit makes no money, so the shard pays again.
+            if case .resume = agent.step { _ = agent.received(OperateReply(.done)) }
+            #expect(agent.unrepaired.isEmpty == (round > 1))
         }
         // Rejected corrections do not pile up, and no money has moved.
         #expect(bank.transfers.count == 2 && bank.balance(of: owner.id) == 500)
+    }
+
+    @Test func theCentralBankGoesBackToALedgerThatIsFarBehind() throws {
+        for window in UInt32(1)...200 { _ = try bank.settle(try sample(window: window), at: .zero) }
+        try begin(open: 2)
+        _ = try visit()
+        _ = try agent.received(sums(through: 1))
+        let empty = try Settlement(WindowID(1), reports: [sums(through: 1)], cluster: testCluster, isCumulative: true)
+        let booking = try bank.settle(empty, at: .zero)
+        #expect(booking.repeatedIn == Epoch(1) && bank.accounts.allSatisfy { $0.balance == 0 })
+        #expect(try bank.settle(empty, at: WallTime(9)) == booking && bank.lastWindow == WindowID(1))
+        let next = try Settlement(WindowID(2), reports: [sums(through: 2)], cluster: testCluster)
+        #expect(try bank.settle(next, at: .zero).repeatedIn == Epoch(1))
+    }
+
+    @Test func aShardThatIsDownHoldsUpNoOtherOne() throws {
+        agent = SettlementAgent(cluster: testCluster, shards: 2, slots: SlotMap(shardCount: 2))
+        _ = try agent.received(windows(open: 1))
+        agent.receivedNothing()
+        try begin(open: 1)
+        #expect(agent.unrepaired == [ShardID(1)])
     }
 
     @Test func aDifferenceThatCannotBeCutOff() throws {
@@ -130,6 +155,18 @@ final class DifferenceTests {
         }
         let ordinary = try Settlement(WindowID(3), reports: [sums(through: 3)], cluster: testCluster)
         #expect(throws: CentralBank.Refusal.noDifference(Epoch(1))) { try self.bank.settle(ordinary, at: .zero) }
+    }
+
+    @Test func theCentralBankRefusesASecondEpochWithOneNumber() throws {
+        var (first, second) = (windows(open: 1), windows(open: 1))
+        (first.epochRandom, second.epochRandom) = (7, 8)
+        try bank.follow(first)
+        try bank.require(first)
+        #expect(throws: CentralBank.Refusal.repeatedEpoch(Epoch(1))) { try self.bank.follow(second) }
+        #expect(throws: CentralBank.Refusal.repeatedEpoch(Epoch(1))) { try self.bank.require(second) }
+        second.epoch = Epoch(2)
+        try bank.follow(second)
+        #expect(bank.epoch == Epoch(2))
     }
 
     @Test func onlyAWindowBeforeALossNeedNotAddUp() throws {

@@ -60,13 +60,14 @@ struct LossyNetwork {
 
     private var term: Term { Term.start(of: bank.epoch).next }
     private var today: BusinessDay { ClearingCalendar().day(at: now) }
-    private var newAgent: SettlementAgent { SettlementAgent(cluster: testCluster, shards: shards.count) }
+    private let newAgent: SettlementAgent
 
     init(seed: UInt64) {
         random = SeededRandom(seed: seed)
         let count = 2 + Int(random.below(2))
         shards = (1...UInt16(count)).map { Shard(ShardID($0), of: count) }
-        agents = Array(repeating: SettlementAgent(cluster: testCluster, shards: count), count: 2)
+        newAgent = SettlementAgent(cluster: testCluster, shards: count, slots: SlotMap(shardCount: count))
+        agents = [newAgent, newAgent]
         let all = Self.payers + [Participant(id: Self.agent, kind: .settlementAgent, currency: 156, netDebitCap: 0)]
         let last = DirectoryVersion(UInt64(all.count))
         let update = DirectoryUpdate(
@@ -219,6 +220,7 @@ struct LossyNetwork {
             case .windows(let operation): return try agent.received(perform(operation))
             case .report(let request): return try agent.received(reply(to: request))
             case .position(let id): return agent.received(leader(home(of: id)).position(of: id))
+            case .resume: return agent.received(OperateReply(.done))
             case .change: return agent.received(DirectoryVersion.zero)
             case .submit(let records):
                 for record in records.prefix(1 + below(8)) {

@@ -84,6 +84,15 @@ struct SimScenarioTests {
         #expect(run.text.contains("gateways: left out") && run.text.contains("fault 1: left out"), "\(run.text)")
     }
 
+    @Test("takes a machine as a target")
+    func machines() throws {
+        let cluster = "cluster: {nodes: 6, nodesPerMachine: 2, sites: 1x1, shards: 2}\n"
+        let known = try run(cluster + "faults:\n  - {at: 5s, kill: machine:m2, for: 1s}\n")
+        #expect(known.status == 0 && !known.text.contains("found nothing to break"), "\(known.text)")
+        let unknown = try run(cluster + "faults:\n  - {at: 5s, kill: machine:m4, for: 1s}\n")
+        #expect(unknown.status == 78 && unknown.text.contains("no machine 'm4'"), "\(unknown.text)")
+    }
+
     @Test("complains about a file that it cannot use")
     func complaints() throws {
         let large = try run("cluster: {nodes: 12, shards: 4}\n" + Self.faults)

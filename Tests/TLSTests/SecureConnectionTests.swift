@@ -13,6 +13,7 @@ private final class Recorder: SecureConnectionDelegate {
     var end: ConnectionEnd?
     var onEstablished: (SecureConnection) -> Void = { _ in }
     var onReceived: (SecureConnection) -> Void = { _ in }
+    var onReadComplete: (SecureConnection) -> Void = { $0.flush() }
     var onInputEnded: (SecureConnection) -> Void = { _ in }
     /// How many pieces the connection may still handle.
     var budget = Int.max
@@ -30,7 +31,7 @@ private final class Recorder: SecureConnectionDelegate {
         received.append(contentsOf: bytes)
         onReceived(connection)
     }
-    func connectionReadComplete(_ connection: SecureConnection) { connection.flush() }
+    func connectionReadComplete(_ connection: SecureConnection) { onReadComplete(connection) }
     func connectionInputEnded(_ connection: SecureConnection) {
         events.append("inputEnded")
         onInputEnded(connection)
@@ -249,6 +250,22 @@ struct SecureConnectionTests {
         #expect(server.recorder.received == [1] && server.recorder.events.suffix(2) == ["inputEnded", "closed"])
         #expect(server.recorder.end == .goodbye && client.recorder.end == .goodbye)
         #expect(!server.channel.isActive && !client.channel.isActive)
+    }
+
+    /// A socket channel fails an assertion if it is closed between the two events that end its input.
+    @Test func theChannelStaysOpenUntilItHasReportedTheEndOfItsInput() throws {
+        let (client, server) = try joined()
+        server.recorder.budget = 0
+        client.connection.close()
+        try pump(client, server)
+        server.recorder.budget = .max
+        server.recorder.onReadComplete = { $0.resume() }
+        server.recorder.onInputEnded = { $0.close() }
+        server.channel.pipeline.fireChannelReadComplete()
+        #expect(server.channel.isActive)
+        server.channel.pipeline.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
+        server.connection.resume()
+        #expect(server.recorder.end == .goodbye)
     }
 
     @Test func aVanishedPeerIsNoCleanClose() throws {

@@ -8,7 +8,8 @@ enum Samples {
     static func node(_ number: UInt16) -> TopologyNode {
         TopologyNode(
             id: NodeID(UInt32(number)), city: "city-\(number)", dataCentre: "dc-\(number)",
-            address: "127.77.1.\(number)", port: 7_400 + number, adminPort: 7_500 + number)
+            address: "127.77.1.\(number)", port: 7_400 + number, adminPort: 7_500 + number,
+            machine: number == 2 ? "m1" : nil)
     }
 
     static func placement(_ shard: UInt16) -> ShardPlacement {
@@ -34,7 +35,7 @@ enum Samples {
     static let edits: [MapEdit] = [
         .add([node(6), node(7)], rebalance: false), .add([node(6)], rebalance: true), .decommission([NodeID(2)]),
         .keep([NodeID(2), NodeID(3)]), .rebalance(true), .rebalance(false), .deadAfter(seconds: 90),
-        .readdress(node(3)),
+        .readdress([node(3), node(2)]),
     ]
     static let census = {
         var leader = ReplicaReport(shard: ShardID(2))
@@ -145,13 +146,15 @@ enum Samples {
 
     private static var recovery: [any ClientMessage] {
         var map = map
-        (map.number, map.recovery) = (2 << 40 | 1, 0x8877_6655_4433_2211)
+        map.number = 2 << 40 | 1
+        map.lineage = Lineage([EpochID(Epoch(1), random: 7), EpochID(Epoch(2), random: 0x8877_6655_4433_2211)])
+        map.restoredIn = Epoch(1)
         map.survivors = [ClusterMap.Survivor(replica, since: Epoch(1))]
         map.losses = [ClusterMap.Loss(ShardID(3), in: Epoch(2), kept: LogIndex(40))]
         let end = LogEnd(ShardID(3), index: LogIndex(41), term: Term(6), ledgerTime: WallTime(7))
         let left = RecoveryReply.Replica(end: end, isUsable: true, leads: false, epoch: Epoch(1), voters: [replica])
         var (subscribe, windows, report) = (subscribe, windowReply, reportReply)
-        (subscribe.epoch, windows.epoch, windows.settledEpoch) = (Epoch(2), Epoch(2), Epoch(1))
+        (subscribe.epoch, windows.epoch, windows.settledEpoch) = (map.lineage.newest, Epoch(2), Epoch(1))
         (report.epoch, report.epochWindow) = (Epoch(2), WindowID(4))
         return [
             RecoveryRequest(to: NodeID(2)), RecoveryRequest(to: NodeID(2), map: map, leads: [.directory, ShardID(3)]),

@@ -125,7 +125,7 @@ struct ClientMessageTests {
         #expect(error(MapEditRequest.blank) { $0[8] = 9 } == .invalid(field: "map edit", value: 9))
         let cutOff = WindowRequest(Samples.windowOperations[0])
         #expect(error(cutOff) { $0[0] = 2 } == .invalid(field: "window operation", value: 2))
-        #expect(error(cutOff) { $0[1] = 4 } == .invalid(field: "window operation", value: 4))
+        #expect(error(cutOff) { $0[1] = 5 } == .invalid(field: "window operation", value: 5))
         #expect(error(cutOff) { $0[5] = 0 } == .invalid(field: "window operation", value: 1))
         #expect(
             error(WindowRequest(.schedule(seconds: 86_401))) { _ in } == .invalid(field: "window operation", value: 3))

@@ -47,6 +47,43 @@ services:
       # A new cluster is healthy after 'suanpan cluster init'.
       start_period: 60s
   # <%/nodes%>
+  # It starts only with '--profile backup'. First make the folder 'backup' of the workspace, on another disk.
+  backup:
+    profiles: [backup]
+    image: "suanpan:<%version%>"
+    hostname: backup
+    user: "<%user%>:<%group%>"
+    command: [suanpan, backup, /cluster/backup, --dir, /cluster]
+    restart: unless-stopped
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    volumes:
+      - type: bind
+        source: "<%source%>/topology.yaml"
+        target: /cluster/topology.yaml
+        read_only: true
+      - type: bind
+        source: "<%source%>/certificates/ca.pem"
+        target: /cluster/certificates/ca.pem
+        read_only: true
+      - type: bind
+        source: "<%source%>/certificates/revoked.pem"
+        target: /cluster/certificates/revoked.pem
+        read_only: true
+      - type: bind
+        source: "<%source%>/certificates/backup.pem"
+        target: /cluster/certificates/backup.pem
+        read_only: true
+      - type: bind
+        source: "<%source%>/certificates/backup.key"
+        target: /cluster/certificates/backup.key
+        read_only: true
+      - type: bind
+        source: "<%source%>/backup"
+        target: /cluster/backup
+    networks:
+      nodes: {ipv4_address: "<%network.backup%>"}
 networks:
   nodes:
     ipam:

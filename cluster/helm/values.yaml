@@ -56,6 +56,16 @@ gateway:
   resources:
     requests: {cpu: 50m, memory: 128Mi}
 
+# docs/operating/disasters.md explains the backup.
+backup:
+  enabled: false
+  # A PersistentVolumeClaim of your own, on storage that outlives the zones. The default is a volume of this size.
+  claim: ""
+  storage: 200Gi
+  resources:
+    requests: {cpu: 50m, memory: 256Mi}
+  nodeSelector: {}
+
 # The pod with the workspace and the console.
 operator:
   storage: 1Gi

@@ -421,7 +421,16 @@ groups:
         annotations:
           summary: "A backup is behind, or does not run. A restore would lose more payments."
           remedy: "Read why in the output of its process, or start it again."
-          runbook: "docs/operating/backup.md#the-backup-is-behind"
+          runbook: "docs/operating/disasters.md#the-backup-is-behind"
+      # no node knows of a backup that can be restored, and is under a minute old
+      - alert: SuanpanNoBackup
+        expr: "group by (cluster) (suanpan_map_number) unless on (cluster) (suanpan_backup_age_seconds < 60)"
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster has no current backup that can be restored."
+          remedy: "Start one, or read the output of its process. Its place is in: suanpan cluster status<%dir%>"
+          runbook: "docs/operating/disasters.md#run-a-backup"
       # a gateway's certificate expires within 30 days
       - alert: SuanpanGatewayCertificateExpiring
         expr: "suanpan_gateway_certificate_expiry_seconds < 30 * 86400"

@@ -13,11 +13,12 @@ extension SettlementFile {
     /// - Parameter time: when the central bank has booked the window.
     package func messages(
         agent: ParticipantID, time: WallTime, _ topology: (cluster: ClusterID, calendar: ClearingCalendar),
-        _ agents: AgentDirectory
+        _ agents: AgentDirectory, repeatedIn epoch: Epoch? = nil
     ) throws(SettlementError) -> [(currency: CurrencyCode, text: String)] {
         // The ids are derived from the cluster's, so no other cluster repeats them.
+        let suffix = epoch.map { " epoch \($0)" } ?? ""
         func id(_ part: String) -> String {
-            Identification.derived(from: "settlement \(topology.cluster) \(window) \(digestText) \(part)")
+            Identification.derived(from: "settlement \(topology.cluster) \(window) \(digestText) \(part)\(suffix)")
         }
         var messages: [(currency: CurrencyCode, text: String)] = []
         let moving = Dictionary(grouping: positions.filter { $0.net != 0 }, by: \.currency)

@@ -30,6 +30,15 @@ extension CentralBank {
         let settled: WindowID
     }
 
+    /// Decides where the difference ends: after the last booked window, so that no number is booked twice. A ledger that
+    /// has lost more windows than can be unsettled never gets so far. Then these books go back to the ledger's numbers.
+    ///
+    /// - Parameter window: the difference must include it.
+    mutating func agree(on window: WindowID, in epoch: Epoch, settled: WindowID) {
+        let isInReach = Int(lastWindow.next.rawValue) - Int(settled.rawValue) < Limits.unsettledWindows
+        agreed = Agreed(epoch: epoch, window: isInReach ? max(window, lastWindow.next) : window, settled: settled)
+    }
+
     /// - Parameter sums: the cumulative reports of all shards.
     func difference(to sums: Settlement) -> Difference {
         var positions = Dictionary(uniqueKeysWithValues: sums.positions.map { ($0.participant, $0) })

@@ -36,6 +36,8 @@ package struct CentralBank: Codable, Hashable, Sendable {
         package let inDefault: [ParticipantID]
         /// What was booked, if it is the first booking after a loss. It settles all windows up to this one.
         package var difference: Difference?
+        /// The epoch of this booking, if a lost history has booked the same window. Files and message ids then have it.
+        package var repeatedIn: Epoch?
     }
 
     /// How the simulated central bank behaves.
@@ -54,6 +56,8 @@ package struct CentralBank: Codable, Hashable, Sendable {
         case notNext(WindowID, last: WindowID)
         /// A disaster recovery has recorded a newer epoch than the cluster's.
         case oldEpoch(Epoch, recorded: Epoch)
+        /// A recovery without these books has taken the number of an epoch that they know from another history.
+        case repeatedEpoch(Epoch)
         /// The cluster has settled a difference that these books lack.
         case noDifference(Epoch)
         case overdrawn(ParticipantID, by: Money)
@@ -72,6 +76,9 @@ package struct CentralBank: Codable, Hashable, Sendable {
             case .oldEpoch(let epoch, let recorded):
                 "the cluster is in epoch \(epoch), and a recovery has recorded epoch \(recorded). Unless it still "
                     + "runs, it was interrupted, or the disks are old copies: run 'suanpan cluster recover'"
+            case .repeatedEpoch(let epoch):
+                "it knows epoch \(epoch) from another recovery. To keep this cluster, give it a new epoch: "
+                    + "run 'suanpan cluster recover --copied-back' in this workspace"
             case .noDifference(let epoch):
                 "it has not booked the difference of epoch \(epoch). Restore its file central-bank.json"
             case .notNext(let window, let last):
@@ -108,14 +115,31 @@ package struct CentralBank: Codable, Hashable, Sendable {
     /// The newest epoch that a disaster recovery has recorded. Keeping it here ensures that no epoch is used twice,
     /// even after a restore of an old backup.
     package private(set) var epoch = Epoch.zero
+    /// The last epoch whose transfers an agent has compared with these books.
+    private var visited: EpochID?
     /// The epoch of the last booking.
     private(set) var settledEpoch = Epoch.zero
     var agreed: Agreed?
+    /// The highest window that any epoch has booked.
+    private var highestWindow = WindowID.zero
     private var replies = 0
 
     package init() {}
 
     package mutating func record(_ new: Epoch) { epoch = max(epoch, new) }
+
+    /// Records the directory's epoch. A recovery from a workspace without these books could not do that.
+    package mutating func follow(_ directory: WindowReply) throws(Refusal) {
+        try requireHistory(of: directory)
+        record(directory.epoch)
+        if directory.epochRandom != 0 { visited = directory.epochID }
+    }
+
+    private func requireHistory(of directory: WindowReply) throws(Refusal) {
+        try require(directory.epoch)
+        guard let visited, visited.number == directory.epoch, directory.epochRandom != 0 else { return }
+        if visited != directory.epochID { throw .repeatedEpoch(directory.epoch) }
+    }
 
     /// The last window that is booked; 0 = none.
     package var lastWindow: WindowID { bookings.last?.window ?? .zero }
@@ -127,7 +151,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
     ///
     /// - Parameter directory: it must be newer than these books.
     package func require(_ directory: WindowReply) throws(Refusal) {
-        try require(directory.epoch)
+        try requireHistory(of: directory)
         guard directory.settledEpoch == directory.epoch, lastWindow >= directory.windows.open else { return }
         throw .notNext(directory.windows.open, last: lastWindow)
     }
@@ -140,15 +164,15 @@ package struct CentralBank: Codable, Hashable, Sendable {
     /// with the same digest is booked once, and gets the same reply each time.
     package mutating func settle(_ settlement: Settlement, at time: WallTime) throws(Refusal) -> Booking {
         try require(settlement.epoch)
-        if let earlier = bookings.last(where: { $0.window == settlement.window }) {
+        let agreed = settlement.isCumulative && agreed?.epoch == settlement.epoch && awaitsDifference ? agreed : nil
+        if agreed == nil, let earlier = bookings.last(where: { $0.window == settlement.window }) {
             guard earlier.digest == settlement.digestText else {
                 throw .otherDigest(settlement.window, booked: earlier.digest)
             }
             return earlier
         }
-        let agreed = settlement.isCumulative && agreed?.epoch == settlement.epoch ? agreed : nil
         guard agreed != nil || settlement.epoch == settledEpoch else { throw .noDifference(settlement.epoch) }
-        guard settlement.window > lastWindow, settlement.window == agreed?.window ?? lastWindow.next else {
+        guard settlement.window == agreed?.window ?? lastWindow.next else {
             throw .notNext(settlement.window, last: lastWindow)
         }
         let difference = agreed == nil ? nil : difference(to: settlement)
@@ -170,9 +194,11 @@ package struct CentralBank: Codable, Hashable, Sendable {
         }
         let booking = Booking(
             window: settlement.window, digest: settlement.digestText, time: time,
-            inDefault: inDefault.sorted(), difference: difference)
+            inDefault: inDefault.sorted(), difference: difference,
+            repeatedIn: settlement.window <= highestWindow ? settlement.epoch : nil)
+        changed.highestWindow = max(highestWindow, settlement.window)
         changed.settledEpoch = settlement.epoch
-        changed.bookings = changed.bookings.suffix(Self.keptBookings - 1) + [booking]
+        changed.bookings = bookings.filter { $0.window < booking.window }.suffix(Self.keptBookings - 1) + [booking]
         self = changed
         return booking
     }

@@ -26,6 +26,8 @@ package struct SettlementAgent: Sendable {
         case visit(WindowID)
         /// Submit these records, and bring the result of each.
         case submit([Instruction])
+        /// Tell a shard that its transfers are back, as an operator.
+        case resume(OperateRequest)
     }
 
     /// What a reply has shown.
@@ -47,7 +49,7 @@ package struct SettlementAgent: Sendable {
         case notClosed(SettlementError.Wait)
         /// The central bank has not replied. It may have booked the window.
         case centralBank
-        /// This shard does not know of a default yet, or is in another epoch.
+        /// This shard does not know of a default yet, has not logged the end of its wait, or is in another epoch.
         case lagging(ShardID)
         /// Some shard has two histories, so the reports may lack acknowledged payments.
         case fork
@@ -72,6 +74,9 @@ package struct SettlementAgent: Sendable {
 
     private let cluster: ClusterID
     private let shards: Int
+    private let slots: SlotMap
+    /// After a loss, these shards get their transfers back before the others.
+    package var urgent: [ShardID] = []
     /// The digest of a difference that an operator has seen and confirmed.
     package var confirmed: String?
     /// What the directory has said last.
@@ -82,15 +87,25 @@ package struct SettlementAgent: Sendable {
     private var isStale = true
 
     /// - Parameter shards: the number of clearing shards.
-    package init(cluster: ClusterID, shards: Int) {
+    package init(cluster: ClusterID, shards: Int, slots: SlotMap) {
         self.cluster = cluster
         self.shards = shards
+        self.slots = slots
     }
+
+    package init(_ topology: ClusterTopology) {
+        self.init(cluster: topology.cluster, shards: topology.shardCount, slots: topology.slots)
+    }
+
+    /// The shards that may still wait for transfers, as far as the agent has heard of a loss.
+    package var unrepaired: [ShardID] { repair?.waiting ?? [] }
 
     package var step: Step {
         if !isStale, let repair { return repair.step }
         guard !isStale, let work else { return .windows(nil) }
-        guard work.window < directory.windows.open else { return .windows(.cutOff(directory.windows.open.next)) }
+        guard work.window < directory.windows.open else {
+            return .windows(.cutOffDifference(directory.windows.open.next))
+        }
         guard let settlement = work.settlement else {
             let after = work.reports.last.flatMap { $0.hasMore ? $0.rows.last?.participant : nil }
             let shard = ShardID(UInt16(work.reports.count + (after == nil ? 1 : 0)))
@@ -110,7 +125,10 @@ package struct SettlementAgent: Sendable {
     // MARK: - Replies to the present step
 
     /// The step has failed, or its reply was lost. Another agent may have made progress meanwhile.
-    package mutating func receivedNothing() { isStale = true }
+    package mutating func receivedNothing() {
+        isStale = true
+        repair?.postpone()
+    }
 
     package mutating func received(_ reply: WindowReply) throws(SettlementError) -> Progress {
         if case .windows(.settled) = step, let settlement = work?.settlement, let booking = work?.booking {
@@ -119,7 +137,7 @@ package struct SettlementAgent: Sendable {
             let isSettled = reply.result != .otherEpoch && reply.windows.settled >= settlement.window
             return isSettled ? .settled(settlement, booking) : .advanced
         }
-        if reply.epoch != directory.epoch {
+        if reply.epochID != directory.epochID {
             work = nil
             repair = nil
         }
@@ -127,7 +145,8 @@ package struct SettlementAgent: Sendable {
         isStale = false
         if reply.result == .backlog, let window = work?.window { throw .backlog(window) }
         guard reply.settledEpoch == reply.epoch else {
-            if work == nil, repair == nil { repair = TransferRepair(reply, shards: shards) }
+            let others = (1...UInt16(shards)).map { ShardID($0) }.filter { !urgent.contains($0) }
+            if work == nil, repair == nil { repair = TransferRepair(reply, shards: urgent + others, slots: slots) }
             return .advanced
         }
         repair = nil
@@ -147,7 +166,7 @@ package struct SettlementAgent: Sendable {
         guard case .report(let request) = step else { preconditionFailure("no report was requested") }
         // A shard forgets the cumulative sums when another agent has already settled further.
         if page.epoch != directory.epoch || request.isCumulative && page.result == .forgotten {
-            isStale = true
+            receivedNothing()
             return .waiting(repair?.window ?? request.window, .lagging(request.shard))
         }
         if page.hasFork { return .waiting(repair?.window ?? request.window, .fork) }
@@ -179,8 +198,7 @@ package struct SettlementAgent: Sendable {
         _ bank: inout CentralBank, as id: ParticipantID, on today: BusinessDay, at time: WallTime
     ) throws(CentralBank.Refusal) -> Progress {
         guard case .visit(let window) = step else { preconditionFailure("no visit is due") }
-        try bank.require(directory.epoch)
-        bank.record(directory.epoch)
+        try bank.follow(directory)
         if let sums = work?.settlement {
             isStale = confirmed != sums.digestText && bank.settledEpoch < sums.epoch
             work?.isConfirmed = !isStale
@@ -198,6 +216,20 @@ package struct SettlementAgent: Sendable {
 
     /// The result of one record of the step `submit`.
     package mutating func received(_ result: RecordResult, of id: TransactionID) { repair?.received(result, of: id) }
+
+    package mutating func received(_ reply: OperateReply) -> Progress {
+        guard case .resume(let request) = step, let window = repair?.window else {
+            preconditionFailure("no shard was told to resume")
+        }
+        switch reply.result {
+        case .done:
+            repair?.resumed()
+            return .advanced
+        case .started: break
+        default: receivedNothing()
+        }
+        return .waiting(window, .lagging(request.operation.shard))
+    }
 
     /// - Parameter booking: `nil` = the central bank has not replied.
     package mutating func received(_ booking: CentralBank.Booking?) -> Progress {

@@ -15,16 +15,27 @@ import SuanpanWire
 ///
 /// A correction is a transfer that moves nothing at the central bank. It is made only while all ids of the participant
 /// are final, and its own is not. So two agents never make two.
+///
+/// It repairs one shard after the other, and then lets that shard pay again. A shard that is down, or that does not
+/// take a transfer, holds up no other one.
 struct TransferRepair: Sendable {
+    private enum Phase {
+        /// The shard has to say in which window it began the epoch.
+        case asking
+        case repairing
+        case resuming
+    }
+
     private static let batch = 1_024
 
     let epoch: Epoch
     private let settled: WindowID
     /// The difference must include this window.
     private(set) var window: WindowID
-    /// The shards that have not said yet in which window they began the epoch.
+    private let slots: SlotMap
+    /// The shards that are left. The first one is being repaired.
     private var shards: [ShardID]
-    private var hasVisited = false
+    private var phase = Phase.asking
     /// The last one is sent first.
     private var unsent: [CentralBank.Transfer] = []
     private var replies: [(transfer: CentralBank.Transfer, result: RecordResult)] = []
@@ -34,24 +45,54 @@ struct TransferRepair: Sendable {
     private var final: Set<TransactionID> = []
     /// The participants whose positions are right.
     private var equal: Set<ParticipantID> = []
+    /// The participants that have too little, and whose correction the ledger rejects: it may have lost them too. They
+    /// hold up the difference, but not the payments of their shard.
+    private var short: Set<ParticipantID> = []
+    private var paying: Set<ShardID> = []
 
-    init(_ directory: WindowReply, shards: Int) {
+    init(_ directory: WindowReply, shards: [ShardID], slots: SlotMap) {
         epoch = directory.epoch
         settled = directory.windows.settled
         window = directory.windows.settled.next
-        self.shards = (1...UInt16(shards)).map { ShardID($0) }
+        self.shards = shards
+        self.slots = slots
     }
 
+    /// The shards that were not told yet to pay again.
+    var waiting: [ShardID] { shards.filter { !paying.contains($0) } }
+
     var step: SettlementAgent.Step {
-        guard hasVisited else { return .visit(window) }
-        if let shard = shards.last { return .report(ReportRequest(shard: shard, window: .zero)) }
-        if !unsent.isEmpty { return .submit(unsent.suffix(Self.batch).reversed().map(\.repetition)) }
-        return unread.last.map { .position($0) } ?? .visit(window)
+        guard let shard = shards.first else { return .visit(window) }
+        switch phase {
+        case .asking: return .report(ReportRequest(shard: shard, window: .zero))
+        case .repairing where !unsent.isEmpty: return .submit(unsent.suffix(Self.batch).reversed().map(\.repetition))
+        case .repairing: return unread.last.map { .position($0) } ?? .visit(window)
+        case .resuming: return .resume(OperateRequest(.resumePayments(shard: shard, epoch: epoch, .transfersAreBack)))
+        }
     }
 
     mutating func received(_ status: ReportReply) {
-        shards.removeLast()
+        phase = .repairing
         window = max(window, status.epochWindow)
+    }
+
+    /// The present shard waits for no transfers any more.
+    mutating func resumed() {
+        paying.insert(shards[0])
+        guard unread.isEmpty else { return phase = .repairing }
+        shards.removeFirst()
+        phase = .asking
+    }
+
+    /// Turns to the next shard. The present one comes again after all others.
+    mutating func postpone() {
+        guard shards.count > 1 else { return }
+        shards.append(shards.removeFirst())
+        phase = .asking
+        unsent = []
+        replies = []
+        unread = []
+        positions = []
     }
 
     mutating func received(_ result: RecordResult, of id: TransactionID) {
@@ -91,12 +132,18 @@ struct TransferRepair: Sendable {
         }
         replies = []
         positions = []
-        unsent = unfinished(bank).reversed()
-        unread = Set(bank.transfers.map(\.participant)).subtracting(equal).sorted()
-        if unread.isEmpty, shards.isEmpty {
-            bank.agreed = .init(epoch: epoch, window: max(window, bank.lastWindow.next), settled: settled)
+        guard let shard = shards.first else {
+            bank.agree(on: window, in: epoch, settled: settled)
+            return nil
         }
-        hasVisited = true
+        unsent = unfinished(bank).filter { slots.home(of: $0.participant) == shard }.reversed()
+        unread = Set(bank.transfers.map(\.participant)).subtracting(equal).filter { slots.home(of: $0) == shard }
+            .sorted()
+        if unread.isEmpty || !paying.contains(shard) && short.isSuperset(of: unread) {
+            phase = .resuming
+        } else if obstacle != nil {
+            postpone()
+        }
         return obstacle
     }
 
@@ -109,7 +156,11 @@ struct TransferRepair: Sendable {
     ) throws(CentralBank.Refusal) -> SettlementAgent.Obstacle? {
         let id = transfer.record.id
         let outcome = result.decision?.outcome
-        guard result == .expired || result == .refused(.chooseAnotherSequence) || outcome ?? .dayNotOpen != .dayNotOpen
+        // An id whose sorted run was given up is never decided anew, like one of a forgotten day.
+        let isGivenUp = result == .refused(.unavailableForGood)
+        guard
+            result == .expired || isGivenUp || result == .refused(.chooseAnotherSequence)
+                || outcome ?? .dayNotOpen != .dayNotOpen
         else { return .transfer(id.debtor, result) }
         final.insert(id)
         // What a withdrawal without cover leaves missing becomes due when its window closes.
@@ -122,15 +173,20 @@ struct TransferRepair: Sendable {
             }
         } else if transfer.isCorrection, outcome != .accepted, result != .expired {
             bank.transfers.removeAll { $0 == transfer }
-            if outcome?.isKept == true { return .transfer(id.debtor, result) }
+            guard outcome?.isKept == true || isGivenUp else { return nil }
+            if !transfer.isWithdrawal { short.insert(id.debtor) }
+            return .transfer(id.debtor, result)
         }
         return nil
     }
 }
 
 extension CentralBank.Transfer {
-    /// A refused transfer must never be booked, so its id is voided.
-    fileprivate var repetition: Instruction { state == .refused ? .queryOrVoid(record.id) : record }
+    /// A refused transfer must never be booked, so its id is voided. So is that of an open withdrawal, unless the
+    /// ledger has decided it: it cannot be decided anew before the position is right.
+    fileprivate var repetition: Instruction {
+        state == .refused || state == .open && isWithdrawal ? .queryOrVoid(record.id) : record
+    }
 }
 
 extension RecordResult {

@@ -26,7 +26,7 @@ extension ClientCore {
         for placement in topology.placements where !placement.shard.isDirectory {
             let subscription = Subscribe(
                 shard: placement.shard, filter: filter, participant: participant, cluster: cursor.cluster,
-                next: cursor[placement.shard], epoch: cursor.epoch(of: placement.shard))
+                next: cursor[placement.shard], epoch: cursor.epochID(of: placement.shard))
             streams.append(FeedStream(subscription: subscription, identity: identity, token: token, retryAt: now))
         }
         followFeeds(now, &out)
@@ -138,10 +138,12 @@ extension ClientCore {
             subscription.next == Subscribe.now || frame.next >= subscription.next || frame.lostAfter != nil
         else { return fail(connection) }
         streams[at].subscription.next = frame.next
-        streams[at].subscription.epoch = frame.epoch
+        // A connection ends with its epoch, so its hello has named the epoch of the frame.
+        let epoch = lineage.epochs.last { $0.number == frame.epoch } ?? .founding
+        streams[at].subscription.epoch = epoch
         streams[at].failures = 0
         let part = NotificationBatch(
-            shard: frame.shard, lines: frame.lines, next: frame.next, isExpired: frame.isExpired, epoch: frame.epoch,
+            shard: frame.shard, lines: frame.lines, next: frame.next, isExpired: frame.isExpired, epoch: epoch,
             lostAfter: frame.lostAfter)
         out.feeds.append((streams[at].token, .received(part)))
     }

@@ -74,17 +74,20 @@ extension ClientCore {
             let message = "node \(node) belongs to another founding of this cluster, which does not know its payments"
             refusal = Refusal(.wrongCluster, message: message)
         }
-        let epoch = ClusterMap.epoch(of: hello.mapNumber)
-        if refusal == nil, hello.side != .newcomer, epoch < self.epoch {
-            refusal = Refusal(.unavailable, message: "node \(node) has missed the recovery of epoch \(self.epoch)")
+        if refusal == nil, hello.lineage.isSibling(of: lineage) {
+            let message = "node \(node) is in epoch \(hello.lineage.newest), another history than \(lineage.newest)"
+            refusal = Refusal(.wrongCluster, message: message)
+        }
+        if refusal == nil, hello.side != .newcomer, !hello.lineage.continues(lineage) {
+            refusal = Refusal(.unavailable, message: "node \(node) has missed the recovery of epoch \(lineage.newest)")
         }
         if let refusal {
             out.actions.append(.connectionRefused(ConnectionID(UInt32(connection)), refusal))
             return fail(connection)
         }
         foundingDigest = foundingDigest ?? hello.digest
-        if epoch > self.epoch {
-            self.epoch = epoch
+        if hello.lineage.newest > lineage.newest {
+            lineage = hello.lineage
             // A node that the disaster recovery has given up may still run, and decide payments of a lost history.
             for other in connections.indices where [.ready, .draining].contains(connections[other].phase) {
                 drop(other, now, &out)
@@ -163,7 +166,7 @@ extension ClientCore {
         let route = Int(slab.entries[Int(slot)].route)
         endProbe(slot)
         guard refusal.code.isTransient, !(routes[route].isFixed && refusal.code == .notLeader),
-            configuration.retriesLogged || !refusal.inDoubt
+            refusal.code != .unavailableForGood, configuration.retriesLogged || !refusal.inDoubt
         else {
             return refusedForGood(slot, refusal, now, &out)
         }

@@ -30,7 +30,7 @@ package struct ClientCore {
     /// The digest in the first hello of a node. A cluster that was founded again would decide a retry a second time.
     var foundingDigest: TopologyDigest?
     /// The newest epoch that any node has named in its hello.
-    var epoch = Epoch.zero
+    var lineage = Lineage()
     var watch: MapWatch
     /// One route for each shard, then one for each node.
     var routes: [Route]

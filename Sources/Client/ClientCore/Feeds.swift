@@ -8,13 +8,13 @@ import SuanpanWire
 public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     package let cluster: ClusterID
     private var next: [Ordinal]
-    private var epochs: [Epoch]
+    private var epochs: [EpochID]
 
     /// The same position in every shard: `zero` = from the start, `Subscribe.now` = only what is decided later.
     package init(_ topology: ClusterTopology, from next: Ordinal) {
         cluster = topology.cluster
         self.next = Array(repeating: next, count: topology.shardCount)
-        epochs = Array(repeating: .zero, count: topology.shardCount)
+        epochs = Array(repeating: .founding, count: topology.shardCount)
     }
 
     /// Before the oldest payment that the cluster keeps.
@@ -33,22 +33,29 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Moves the cursor past what was received. Keep it together with what you have booked.
-    package mutating func pass(_ part: NotificationBatch) { set(part.shard, to: part.next, in: part.epoch) }
+    package mutating func pass(_ part: NotificationBatch) { set(part.shard, to: part.next, in: part.epochID) }
 
+    /// For a position that the same client has just been told. A cursor that is stored needs the epoch's id.
     package mutating func set(_ shard: ShardID, to ordinal: Ordinal, in epoch: Epoch) {
+        set(shard, to: ordinal, in: EpochID(epoch, random: 0))
+    }
+
+    package mutating func set(_ shard: ShardID, to ordinal: Ordinal, in epoch: EpochID) {
         guard next.indices.contains(Int(shard.rawValue) - 1) else { return }
         next[Int(shard.rawValue) - 1] = ordinal
         epochs[Int(shard.rawValue) - 1] = epoch
     }
 
     /// The epoch in which a shard has given its number.
-    package func epoch(of shard: ShardID) -> Epoch {
-        epochs.indices.contains(Int(shard.rawValue) - 1) ? epochs[Int(shard.rawValue) - 1] : .zero
+    package func epochID(of shard: ShardID) -> EpochID {
+        epochs.indices.contains(Int(shard.rawValue) - 1) ? epochs[Int(shard.rawValue) - 1] : .founding
     }
+
+    package func epoch(of shard: ShardID) -> Epoch { epochID(of: shard).number }
 
     /// The text form, to store.
     public var description: String {
-        let numbers = zip(epochs, next).map { $1 == Subscribe.now ? "now" : $0 == .zero ? "\($1)" : "\($0)-\($1)" }
+        let numbers = zip(epochs, next).map { $1 == Subscribe.now ? "now" : $0 == .founding ? "\($1)" : "\($0)-\($1)" }
         return "\(cluster):" + numbers.joined(separator: ".")
     }
 
@@ -61,12 +68,12 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
         epochs = []
         for number in parts[1].split(separator: ".", omittingEmptySubsequences: false) {
             let halves = number.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
-            guard let epoch = halves.count == 1 ? 0 : UInt16(halves[0]),
+            guard let epoch = halves.count == 1 ? EpochID.founding : EpochID(halves[0]),
                 let ordinal = number == "now" ? Subscribe.now.rawValue : UInt64(halves[halves.count - 1]),
                 number == "now" || ordinal <= Ordinal.count
             else { return nil }
             next.append(Ordinal(ordinal))
-            epochs.append(Epoch(epoch))
+            epochs.append(epoch)
         }
     }
 }
@@ -81,15 +88,16 @@ package struct NotificationBatch: Sendable {
     /// Payments below `next` may be missing, because the cluster no longer keeps their day.
     package var isExpired: Bool
     /// The epoch of `next`.
-    package var epoch: Epoch
+    package var epochID: EpochID
+    package var epoch: Epoch { epochID.number }
     /// See `FeedFrame.lostAfter`.
     package var lostAfter: WallTime?
 
     package init(
-        shard: ShardID, lines: [PaymentNotification], next: Ordinal, isExpired: Bool, epoch: Epoch = .zero,
+        shard: ShardID, lines: [PaymentNotification], next: Ordinal, isExpired: Bool, epoch: EpochID = .founding,
         lostAfter: WallTime? = nil
     ) {
-        self.epoch = epoch
+        epochID = epoch
         self.lostAfter = lostAfter
         self.shard = shard
         self.lines = lines

@@ -7,12 +7,12 @@ import SuanpanClearingModel
 package struct Fork: Hashable, Sendable {
     package var shard: ShardID
     /// The shard's present epoch.
-    package var epoch: Epoch
+    package var epoch: EpochID
     /// The ledger time of the last entry that both logs have, and the ordinal after it.
     package var time: WallTime
     package var next: Ordinal
 
-    package init(of shard: ShardID, in epoch: Epoch, time: WallTime, next: Ordinal) {
+    package init(of shard: ShardID, in epoch: EpochID, time: WallTime, next: Ordinal) {
         self.shard = shard
         self.epoch = epoch
         self.time = time

@@ -13,7 +13,8 @@ public struct EventBatch: Sendable {
     /// Where to resume after this batch, in all shards. Store it atomically with what you book from the batch: then you
     /// book each event exactly once.
     public let cursor: FeedCursor
-    /// Whether earlier events may be missing, because the cluster no longer keeps their business day.
+    /// Whether earlier events may be missing, because the cluster no longer keeps their business day, or because
+    /// they were given up after a disaster.
     public let mayHaveGaps: Bool
     /// After a recovery from a disaster: the cluster has lost the events of this shard that you have received with a
     /// later `decision.ledgerTime` than this. Reverse what you have booked from them. Such a batch has no events. A

@@ -4,14 +4,14 @@ import SuanpanWire
 
 extension SuanpanClient {
     /// Where a shard has parted from an older epoch. A cursor at the very end of that epoch goes back to this point.
-    package func fork(of shard: ShardID, from old: Epoch) async throws -> Fork {
+    package func fork(of shard: ShardID, from old: EpochID) async throws -> Fork {
         var cursor = FeedCursor.now(of: topology)
         cursor.set(shard, to: Ordinal(Ordinal.count), in: old)
         return try await withThrowingTaskGroup(of: Fork?.self) { [cursor] group in
             group.addTask {
                 let batch = try await self.events(filter: .authorisations, from: cursor).first { $0.shard == shard }
                 guard let batch, let time = batch.lostAfter else { return nil }
-                return Fork(of: shard, in: batch.cursor.epoch(of: shard), time: time, next: batch.cursor[shard])
+                return Fork(of: shard, in: batch.cursor.epochID(of: shard), time: time, next: batch.cursor[shard])
             }
             group.addTask {
                 try await Task.sleep(for: self.timeout)

@@ -6,6 +6,12 @@ extension SuanpanClient {
     /// All shards but the directory.
     package var clearingShards: [ShardID] { topology.placements.map(\.shard).filter { !$0.isDirectory } }
 
+    /// The clearing shards, without those that a disaster recovery has left down. Those never reply.
+    package func livingShards() async throws(ClientError) -> [ShardID] {
+        let map = try await cluster().map
+        return clearingShards.filter { !map.isDown($0) }
+    }
+
     /// Queries the outcomes of payments. Returns them in the order of the ids. The ids may belong to different shards.
     ///
     /// - Parameter time: the longest time for each request; `nil` = the client's timeout.

@@ -16,6 +16,8 @@ package protocol BackupFiles: AnyObject {
     func abandon(_ name: String)
     /// A missing file is no error.
     func remove(_ name: String) throws(BackupError)
+    /// Adds `.damaged` to a file's name, so that it is ignored. A missing file is no error.
+    func setAside(_ name: String) throws(BackupError)
 }
 
 package final class MemoryBackupFiles: BackupFiles {
@@ -43,12 +45,18 @@ package final class MemoryBackupFiles: BackupFiles {
     package func finish(_ name: String) { files[name] = unfinished.removeValue(forKey: name) }
     package func abandon(_ name: String) { unfinished[name] = nil }
     package func remove(_ name: String) { files[name] = nil }
+
+    package func setAside(_ name: String) {
+        if let bytes = files.removeValue(forKey: name) { files[name + ".damaged"] = bytes }
+    }
 }
 
 package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
     /// A file operation has failed. The text is the operating system's error message.
     case disk(String)
     case noMap
+    /// The directory has damaged files, and no map that says whose they are.
+    case noOwner
     case damaged(String)
     case otherVersion(String)
     case foreign(String)
@@ -59,6 +67,8 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
     /// No replica has replied with the shard's newest entries.
     case unreachable(ShardID)
     case otherFounding(NodeID)
+    /// The node is in a sibling epoch, or was restored from another backup.
+    case otherHistory(NodeID, EpochID)
     /// The node lacks entries of the backup, or has others in their place, as after a start from an old disk image.
     case copiedBack(NodeID)
     /// The node has applied other entries than a restore brings.
@@ -67,30 +77,33 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
 
     package var description: String {
         func name(_ shard: ShardID) -> String { shard.isDirectory ? "the directory" : "shard \(shard)" }
-        let refetch = "While the cluster lives, a restart of 'suanpan backup' then fetches what is missing"
+        let refetch = "While the cluster lives, 'suanpan backup' fetches it again"
         return switch self {
         case .disk(let text): text
         case .noMap: "there is no backup here, or its newest file 'map-…' is missing: check the path"
-        case .damaged(let file): "\(file) is damaged: take it from a copy, or move it away. \(refetch)"
+        case .noOwner: "no file 'map-…' can be read: take one from a copy, or back up into an empty directory"
+        case .damaged(let file): "\(file) is damaged: take it from a copy. \(refetch)"
         case .otherVersion(let file): "\(file) was written by another version of the program: use that one"
         case .foreign(let file):
-            "\(file) belongs to another cluster, or to another founding: check the path and --dir. If the other files "
+            "\(file) belongs to another cluster, founding or history: check the path and --dir. If the other files "
                 + "are yours, move this one away"
         case .missing(let file, let base):
-            "\(file) is missing: take it from a copy, or move \(base) away. \(refetch)"
+            "\(file) is missing, which \(base) needs: take it from a copy. \(refetch)"
         case .gap(let shard, let file):
             "\(name(shard)) lacks the entries before those of \(file), or a base for them. While the cluster lives, "
-                + "start 'suanpan backup' anew, and let it catch up. Otherwise take the missing file from a copy, or "
-                + "move this and all later log files away, and lose their payments"
+                + "let 'suanpan backup' fetch them again. Otherwise take the missing file from a copy"
         case .unfinished(let shard): "\(name(shard)) is not backed up yet: let 'suanpan backup' catch up"
         case .unreachable(let shard):
             "no replica of \(name(shard)) has its newest entries: see 'suanpan cluster status'"
         case .otherFounding(let node):
             "node \(node) belongs to another founding than this backup: use an empty directory"
+        case .otherHistory(let node, let epoch):
+            "node \(node) is in epoch \(epoch), which is another history than that of this backup. If it is left from "
+                + "a rehearsal, stop it. If it is the real cluster, keep this directory, and back up into an empty one"
         case .copiedBack(let node):
             "node \(node) lacks or contradicts what the backup has. Was the cluster started from old copies of its "
-                + "disks? 'suanpan cluster recover --copied-back --backup DIR' keeps what the nodes have. To keep what "
-                + "the backup has, empty all disks, and run 'suanpan cluster restore DIR'"
+                + "disks? To keep what the backup has, move the data of all nodes away, and run 'suanpan cluster "
+                + "restore DIR'. To keep what the nodes have: 'suanpan cluster recover --copied-back --without-backup'"
         case .conflict(let shard, let node):
             "node \(node) has other entries of \(name(shard)) than the backup. To keep the backup's, start the node on "
                 + "an empty disk, and repeat the command. To keep the node's, leave out the backup"

@@ -20,12 +20,15 @@ extension BackupFollower {
     /// The most log files that pruning examines in one tick.
     private static let prunedAtOnce = 256
 
+    /// The newest ledger time of all shards. That of a quiet shard stands still.
+    private var ledgerTime: WallTime { tracks.lazy.map(\.history.end.ledgerTime).max() ?? .zero }
+
     func nextFile(of track: Track) -> BackupPart? {
         if let download = track.download {
             return download.runs?.first.map { .run($0.name, offset: $0.offset) }
                 ?? .checkpoint(download.base.checkpoint, offset: download.checkpoint.count)
         }
-        let isOld = track.history.end.ledgerTime.rawValue > track.offeredAt.rawValue + baseInterval.nanoseconds / 1_000
+        let isOld = ledgerTime.rawValue > track.offeredAt.rawValue + baseInterval.nanoseconds / 1_000
         return isOld || track.isCutOff || track.history.bases(among: bases, isHopeful: true).isEmpty ? .base : nil
     }
 
@@ -37,10 +40,14 @@ extension BackupFollower {
             isUseful = track.download == nil ? takeOffer(reply, for: track) : try take(reply.bytes, for: track, map)
         }
         if isUseful { return track.download != nil }
-        if let run = track.download?.runs?.first { files.abandon(Name.run(run.name)) }
-        track.download = nil
+        abandonDownload(of: track)
         track.turns.files += 1
         return false
+    }
+
+    func abandonDownload(of track: Track) {
+        if let run = track.download?.runs?.first { files.abandon(Name.run(run.name)) }
+        track.download = nil
     }
 
     private func takeOffer(_ reply: BackupReply, for track: Track) -> Bool {
@@ -48,14 +55,19 @@ extension BackupFollower {
         if track.isCutOff || track.history.bases(among: bases, isHopeful: true).isEmpty,
             track.isCutOff || track.history.start.index >= base.first
         {
+            track.detach(from: 0)
+            track.tail = track.tail.drop { $0.before.index < base.first.previous }
             track.history = History(of: base.through.shard, after: base.first.previous)
-            if base.first.previous == base.through.index { track.history.start = base.through }
+            if base.first.previous == base.through.index {
+                track.history.start = base.through
+                writeEnds()
+            }
             track.isCutOff = false
-            track.currentAt = nil
         }
         let newest = track.history.bases(among: bases, isHopeful: true).first?.base.checkpoint
-        if newest.map({ $0 >= base.checkpoint }) == true {
-            track.offeredAt = base.through.ledgerTime
+        // An older base may be the only way to the runs that the cluster lacks, so no newer one replaces it.
+        if newest.map({ $0 >= base.checkpoint || reply.lacksRuns }) == true {
+            track.offeredAt = max(ledgerTime, base.through.ledgerTime)
         } else {
             track.download = Download(name: Name.base(base, random: random.next()), base: base)
         }
@@ -71,6 +83,7 @@ extension BackupFollower {
             try files.append([bytes], to: Name.run(run))
             guard track.download!.runs![0].isComplete else { return true }
             try files.finish(Name.run(run))
+            scrub.damaged.remove(Name.run(run))
             track.download!.runs!.removeFirst()
         } else {
             withExtendedLifetime(bytes) { track.download!.checkpoint += bytes.bytes }
@@ -94,22 +107,22 @@ extension BackupFollower {
         try files.write([Envelope.bytes(download.base, of: map)], as: name)
         bases.append((name, download.base))
         track.download = nil
-        track.offeredAt = download.base.through.ledgerTime
+        track.offeredAt = max(ledgerTime, download.base.through.ledgerTime)
         return true
     }
 
-    private func names() throws(BackupError) -> Set<String> { Set(try files.names()) }
+    private func names() throws(BackupError) -> Set<String> { Set(try files.names()).subtracting(scrub.damaged) }
 
     // MARK: Pruning
 
-    /// - Parameter isWritten: whether the files have all that the histories have.
-    func prune(isWritten: Bool) throws(BackupError) {
+    /// - Parameter isWhole: whether the files have all that the histories have, and nothing is being fetched.
+    func prune(isWhole: Bool) throws(BackupError) {
         guard let map else { return }
         let kept = tracks.map { $0.history.bases(among: bases).prefix(2).map(\.base) }
-        let first = kept.compactMap { $0.map(\.first).min() }
-        if isWritten, first.count == tracks.count, first != pruning.first, tracks.allSatisfy({ $0.download == nil }) {
+        let first = kept.map { $0.map(\.first).min() ?? .zero }
+        if isWhole, first != pruning.first {
             let names = try files.names().sorted()
-            try removeBases(below: kept.map { $0[$0.count - 1].checkpoint }, among: names, map)
+            try removeBases(below: kept.map { $0.last?.checkpoint ?? .zero }, among: names, map)
             for (track, first) in zip(tracks, first) {
                 let count = track.history.position(of: first)
                 if count > 0 { track.history.start = track.history.pieces[count - 1].end }
@@ -124,7 +137,7 @@ extension BackupFollower {
                 let shard = Int($0.end.shard.rawValue)
                 return $0.isEmpty || shard < pruning.first.count && $0.end.index < pruning.first[shard]
             }
-            if isOld == true { try files.remove(name) }
+            if isOld == true, name != scrub.newestLog { try files.remove(name) }
         }
     }
 

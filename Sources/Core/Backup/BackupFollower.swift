@@ -23,6 +23,8 @@ package final class BackupFollower {
     final class Track {
         /// The shard's entries in the backup, including the pieces that are not written yet.
         var history: History
+        /// While lost entries are fetched again: the later pieces that are left, and an empty one at the old end.
+        var tail: ArraySlice<Piece> = []
         var entries = Lane.due
         var files = Lane.due
         /// Counts the replicas that were given up, for entries and for bases.
@@ -34,18 +36,16 @@ package final class BackupFollower {
         /// Whether the history cannot be continued, and must begin anew with a base.
         var isCutOff = false
         var download: Download?
-        /// The ledger time at which a node has last offered a base.
+        /// The `ledgerTime` at which a node has last offered a base.
         var offeredAt = WallTime.zero
-        /// When `history` last had all entries of the cluster, and when the written files last had them.
+        /// When `history` last had all entries of the cluster, and when the written files last had them. `savedAt` is
+        /// `nil` while the shard cannot be restored.
         var currentAt: MonotonicTime?
-        var savedAt: MonotonicTime
+        var savedAt: MonotonicTime?
         var suspicion: BackupError?
         var problem: BackupError?
 
-        init(_ history: History, now: MonotonicTime) {
-            self.history = history
-            savedAt = now
-        }
+        init(_ history: History) { self.history = history }
     }
 
     /// With so many bytes or pieces a log file is written at once.
@@ -60,12 +60,17 @@ package final class BackupFollower {
     let baseInterval: MonotonicTime.Span
     /// For each shard, the first entry that the last pruning has kept, and the log files that it has still to look at.
     var pruning: (first: [LogIndex], names: ArraySlice<String>) = ([], [])
-    /// The files that could not be read at the start.
-    package let skipped: [BackupError]
+    var scrub = Scrub()
+    /// `HOST:DIRECTORY`, as the nodes shall name the backup; `nil` = they get no report.
+    package var place: String?
+    /// The nodes that get no further report now.
+    private var reported: [(node: NodeID, lane: Lane)] = []
+    private let started: MonotonicTime
     package private(set) var writtenBytes: UInt64 = 0
     private let seeds: [TopologyNode]
     private let writer: UInt64
-    private var number: UInt64
+    /// The number and the name of the next log file.
+    private var next: (number: UInt64, name: String)
     private var unwritten: [(piece: Piece, bytes: Slab)] = []
     /// The last write that has failed in this second.
     var diskProblem: BackupError?
@@ -79,45 +84,62 @@ package final class BackupFollower {
         baseInterval: MonotonicTime.Span = .seconds(86_400), now: MonotonicTime
     ) throws(BackupError) {
         let store = try Store(files, cluster: cluster)
-        if store.map == nil, let problem = store.problems.first { throw problem }
+        if store.map == nil, let problem = store.problems.first { throw problem.isDamage ? .noOwner : problem }
         self.files = files
         seeds = nodes
         self.baseInterval = baseInterval
         random = SeededRandom(seed: seed)
         map = store.map
         bases = store.bases
-        skipped = store.problems
-        number = store.lastNumber
+        started = now
+        next = (store.lastNumber + 1, Name.log(store.lastNumber + 1, writer: seed))
         writer = seed
         tracks = (map == nil ? [.directory] : store.shards).map {
-            Track(store.history(of: $0) ?? History(of: $0), now: now)
+            Track(store.history(of: $0) ?? History(of: $0))
         }
         for track in tracks {
             track.offeredAt = track.history.bases(among: bases).first?.base.through.ledgerTime ?? .zero
         }
+        for problem in store.problems { scrub.note(problem) }
     }
 
     // MARK: What it shows
 
-    /// A restore would lose at most what was decided in this time. Until the backup is complete, it counts from the
-    /// start of the process.
-    package func lag(now: MonotonicTime) -> MonotonicTime.Span { tracks.map { now - $0.savedAt }.max() ?? .zero }
+    /// The shards that can be backed up. One of which a recovery has found nothing stays down.
+    var living: [Track] { tracks.filter { map?.isDown($0.history.shard) != true } }
+
+    /// A restore would lose at most what was decided in this time; `nil` while the backup is incomplete.
+    package func age(now: MonotonicTime) -> MonotonicTime.Span? {
+        let times = living.compactMap(\.savedAt)
+        return times.count == living.count ? times.min().map { now - $0 } : nil
+    }
+
+    /// The age. While the backup is incomplete, it counts from the start of the process.
+    package func lag(now: MonotonicTime) -> MonotonicTime.Span { age(now: now) ?? (now - started) }
 
     /// Where the history of each shard ends; `nil` while something is not written.
     package var ends: [LogEnd]? {
-        let isSaved = unwritten.isEmpty && tracks.allSatisfy { $0.savedAt == $0.currentAt }
+        let isSaved = unwritten.isEmpty && living.allSatisfy { $0.savedAt != nil && $0.savedAt == $0.currentAt }
         return isSaved ? tracks.map(\.history.end) : nil
     }
 
     /// Why the backup falls behind. It resumes by itself when the cause is gone.
-    package var problem: BackupError? { diskProblem ?? tracks.lazy.compactMap(\.problem).first }
+    package var problem: BackupError? {
+        diskProblem ?? scrub.foreign.first?.problem ?? living.compactMap(\.problem).first
+    }
 
     // MARK: Inputs
 
     package func tick() {
         diskProblem = nil
         flush()
-        attempt { () throws(BackupError) in try prune(isWritten: unwritten.isEmpty) }
+        attempt { () throws(BackupError) in
+            try scrubFiles(unwritten: next.name)
+            let isWhole = unwritten.isEmpty && living.allSatisfy { $0.tail.isEmpty && $0.download == nil }
+            if isWhole { try setDamagedFilesAside() }
+            try prune(isWhole: isWhole && scrub.isClean)
+        }
+        reported.removeAll { $0.lane == .resting }
         for track in tracks {
             if track.entries == .resting { track.entries = .due }
             if track.files == .resting { track.files = .due }
@@ -125,8 +147,8 @@ package final class BackupFollower {
     }
 
     package func calls(now: MonotonicTime) -> [Call] {
-        var calls: [Call] = []
-        for track in tracks where diskProblem == nil {
+        var calls = reports(now: now)
+        for track in living where diskProblem == nil {
             func ask(_ part: BackupPart, turn: Int) -> Lane {
                 let shard = track.history.shard
                 let nodes = nodes(for: track)
@@ -145,13 +167,28 @@ package final class BackupFollower {
         return calls
     }
 
+    private func reports(now: MonotonicTime) -> [Call] {
+        guard let map, let place else { return [] }
+        let due = map.topology.nodes.filter { node in !reported.contains { $0.node == node.id } }
+        reported += due.map { (node: $0.id, lane: Lane.asked) }
+        return due.map { node in
+            var request = BackupRequest(to: node.id, shard: .directory, mapNumber: map.number, part: .base)
+            request.report = BackupReport(place: place, epoch: map.lineage.newest, age: age(now: now))
+            return Call(request: request, node: node, sentAt: now)
+        }
+    }
+
     /// - Parameter reply: `nil` = none has come.
     package func heard(_ call: Call, _ reply: BackupReply?) {
+        guard call.request.report == nil else {
+            for at in reported.indices where reported[at].node == call.node.id { reported[at].lane = .resting }
+            return
+        }
         let track = tracks[Int(call.request.shard.rawValue)]
         let doubt = reply.flatMap { self.doubt(about: $0, of: call.node.id) }
         let reply = doubt == nil ? reply : nil
         let isMap = reply?.mapNumber ?? 0 > call.request.mapNumber
-        if isMap, let new = reply.flatMap({ ClusterMap(slab: $0.bytes) }) { take(new, now: call.sentAt) }
+        if isMap, let new = reply.flatMap({ ClusterMap(slab: $0.bytes) }) { take(new) }
         guard case .entries(let index) = call.request.part else {
             return track.files = isMap || takeFile(reply, for: track) ? .due : .resting
         }
@@ -161,7 +198,7 @@ package final class BackupFollower {
         if let reply { take(reply, for: track, call) } else { miss(track, doubt) }
         let isLarge =
             unwritten.count >= Self.filePieces || unwritten.reduce(0) { $0 + $1.bytes.count } >= Self.fileBytes
-        if isLarge || tracks.allSatisfy({ $0.entries == .resting }) { flush() }
+        if isLarge || living.allSatisfy({ $0.entries == .resting }) { flush() }
     }
 
     // MARK: Entries
@@ -174,16 +211,27 @@ package final class BackupFollower {
         return wanted.reversed().compactMap { map?.topology.node($0) } + all.filter { !wanted.contains($0.id) }
     }
 
+    /// Whether a restore has recorded this epoch here. One from a copy of the backup has not, and may be a rehearsal.
+    private func hasMap(of epoch: Epoch, in lineage: Lineage) -> Bool {
+        let first = try? Envelope<ClusterMap>(Name.map(Term.start(of: epoch).next.rawValue), in: files, of: map)
+        return first.map { lineage.continues($0.head.lineage) } ?? false
+    }
+
     private func doubt(about reply: BackupReply, of node: NodeID) -> BackupError? {
         guard let map else { return nil }
         if reply.founding != map.founding { return .otherFounding(node) }
+        let isRestoredElsewhere = reply.restoredIn > map.epoch && !hasMap(of: reply.restoredIn, in: reply.lineage)
+        if isRestoredElsewhere || reply.lineage.isSibling(of: map.lineage) {
+            return .otherHistory(node, reply.lineage.newest)
+        }
         return ClusterMap.epoch(of: reply.mapNumber) < map.epoch ? .copiedBack(node) : nil
     }
 
-    private func take(_ new: ClusterMap, now: MonotonicTime) {
+    private func take(_ new: ClusterMap) {
         guard new.number > map?.number ?? 0, attempt({ () throws(BackupError) in try files.save(new) }) else { return }
         map = new
-        tracks += new.topology.placements.dropFirst(tracks.count).map { Track(History(of: $0.shard), now: now) }
+        scrub.damaged.remove(Name.map(new.number))
+        tracks += new.topology.placements.dropFirst(tracks.count).map { Track(History(of: $0.shard)) }
     }
 
     private func take(_ reply: BackupReply, for track: Track, _ call: Call) {
@@ -201,12 +249,19 @@ package final class BackupFollower {
         }
         if end.term == .zero, end.index > .zero { track.history.start = reply.previous }
         let before = track.history.end
-        guard let last = try? Piece.scan(reply.bytes, after: before, term: reply.term) else { return miss(track, nil) }
+        let gapEnd = track.tail.first?.before
+        let bytes = gapEnd.map { Piece.prefix(of: reply.bytes, after: before, through: $0.index) } ?? reply.bytes
+        guard let last = try? Piece.scan(bytes, after: before, term: reply.term) else { return miss(track, nil) }
+        let isLevel = last.index == applied.index && reply.isCurrent
+        if let gapEnd, !last.mayLead(to: gapEnd) || isLevel && last.index < gapEnd.index {
+            guard applied.term.epoch > gapEnd.term.epoch else { return miss(track, .copiedBack(call.node.id)) }
+            track.tail = []
+        }
         if last != before {
             let piece = Piece(
-                before: before, end: last, length: UInt32(reply.bytes.count), checksum: reply.bytes.checksum)
+                before: before, end: last, length: UInt32(bytes.count), checksum: bytes.checksum, file: next.name)
             track.history.pieces.append(piece)
-            unwritten.append((piece, reply.bytes))
+            unwritten.append((piece, bytes))
         } else if !reply.isCurrent {
             return miss(track, nil)
         }
@@ -214,7 +269,8 @@ package final class BackupFollower {
         track.stepBack = 1
         track.suspicion = nil
         track.problem = nil
-        guard last.index == applied.index, reply.isCurrent else { return }
+        track.rejoin()
+        guard isLevel, track.tail.isEmpty, track.history.end == last else { return }
         track.entries = .resting
         track.currentAt = call.sentAt
     }
@@ -262,23 +318,29 @@ package final class BackupFollower {
         return true
     }
 
+    /// Lets the next flush write a log file even without entries. It says where the logs of idle shards end.
+    func writeEnds() {
+        let end = tracks[0].history.end
+        if unwritten.isEmpty { unwritten.append((Piece(before: end, end: end), .empty)) }
+    }
+
     /// Writes the entries that have arrived.
     package func flush() {
         guard let map else { return }
         if !unwritten.isEmpty {
-            let shards = Set(unwritten.map(\.piece.end.shard))
+            let shards = Set(unwritten.filter { !$0.piece.isEmpty }.map(\.piece.end.shard))
             let idle = tracks.map(\.history.end).filter { !shards.contains($0.shard) }.map {
                 Piece(before: $0, end: $0)
             }
             let bytes = [Envelope.bytes(Pieces(all: unwritten.map(\.piece) + idle), of: map)] + unwritten.map(\.bytes)
-            number += 1
-            guard attempt({ () throws(BackupError) in try files.write(bytes, as: Name.log(number, writer: writer)) })
-            else { return }
+            guard attempt({ () throws(BackupError) in try files.write(bytes, as: next.name) }) else { return }
+            scrub.newestLog = next.name
+            next = (next.number + 1, Name.log(next.number + 1, writer: writer))
             writtenBytes += UInt64(bytes.reduce(0) { $0 + $1.count })
             unwritten = []
         }
-        for track in tracks where !track.history.bases(among: bases).isEmpty {
-            track.savedAt = track.currentAt ?? track.savedAt
+        for track in tracks {
+            track.savedAt = scrub.isClean && !track.history.bases(among: bases).isEmpty ? track.currentAt : nil
         }
     }
 }

@@ -4,7 +4,7 @@ import SuanpanLogStore
 import SuanpanWire
 
 /// The step `.restore` of a `DisasterRecovery`: gives one replica the data of a backup that it lacks. The node says
-/// what it wants next.
+/// what it wants next. The stretches of a damaged backup are offered one after the other.
 ///
 /// ```
 ///   checkpoint, if the replica is behind it ──▶ entries ──▶ older entries of the kept days ──▶ runs ──▶ done
@@ -24,10 +24,11 @@ package struct BackupRestore {
     /// The last entry that the replica has applied.
     package private(set) var applied = LogIndex.zero
     private let store: Store
-    private let history: History
-    private let base: StoredBase
+    private let source: DisasterRecovery.Source
+    private let epoch: Epoch
+    /// The stretches that are left. The first one is being restored.
+    private var stretches: [Stretch]
     private let cluster: ClusterID
-    private let first: RestoreRequest
     private var checkpoint: LoadedCheckpoint?
     private var idleReplies = 0
     /// How often the node has begun each file. It begins anew when it could not write.
@@ -37,13 +38,20 @@ package struct BackupRestore {
     package init(_ source: DisasterRecovery.Source, epoch: Epoch, from backup: VerifiedBackup) {
         store = backup.store
         cluster = backup.content.map.topology.cluster
-        history = store.history(of: source.shard)!
-        base = history.bases(among: store.bases)[0]
-        // The replica that has offered the base may have lacked entries of the kept days.
-        var offered = base.base
-        offered.first = min(offered.first, history.start.index.next)
-        first = RestoreRequest(to: source.node, epoch: epoch, end: history.end, base: offered)
-        step = .send(first)
+        self.source = source
+        self.epoch = epoch
+        // The newest base comes first. The stretches before it can then only add old entries.
+        let all = backup.stretches.filter { $0.history.shard == source.shard }
+        let newest = all.lastIndex { $0.base != nil } ?? 0
+        stretches = Array(all[newest...] + all[..<newest])
+        step = .done
+        if !stretches.isEmpty { step = .send(first) }
+    }
+
+    private var history: History { stretches[0].history }
+    private var base: StoredBase { stretches[0].base ?? ("", .blank) }
+    private var first: RestoreRequest {
+        RestoreRequest(to: source.node, epoch: epoch, stretch: stretches[0].saved, base: base.base)
     }
 
     /// - Parameter reply: `nil` = none has come. Pause for a second before the next request.
@@ -70,8 +78,12 @@ package struct BackupRestore {
         }
         switch reply.wanted {
         case .base:
-            guard applied == history.end.index, reply.applied.agrees(with: history.end) else { throw conflict }
-            return .done
+            if source.needsBackup, history.end == source.end, applied >= history.end.index {
+                guard applied == history.end.index, reply.applied.agrees(with: history.end) else { throw conflict }
+            }
+            stretches.removeFirst()
+            checkpoint = nil
+            return stretches.isEmpty ? .done : .send(first)
         case .checkpoint(_, let offset): request.bytes = try chunk(at: offset)
         case .entries(let index):
             (request.term, request.bytes) = try entries(after: index, at: index == applied ? reply.applied : nil)

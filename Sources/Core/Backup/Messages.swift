@@ -111,6 +111,32 @@ extension WireValue {
     }
 }
 
+/// What a backup tells every node about itself, once a second.
+package struct BackupReport: WireStruct, Hashable {
+    package static let maximumPlaceBytes = 400
+
+    /// `HOST:DIRECTORY`, without control characters.
+    package var place: String
+    /// The epoch that the backup follows.
+    package var epoch: EpochID
+    /// A restore would lose what was decided in this time; `nil` = the backup is incomplete.
+    package var age: MonotonicTime.Span?
+
+    package static let blank = BackupReport(place: "", epoch: .founding)
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&place)
+        let length = place.utf8.count
+        try coder.check(
+            (1...Self.maximumPlaceBytes).contains(length) && place.utf8.allSatisfy { $0 >= 32 }, "place", UInt64(length)
+        )
+        try coder.field(&epoch)
+        var milliseconds = UInt32(clamping: age.map { $0.nanoseconds / 1_000_000 } ?? UInt64.max)
+        try coder.field(&milliseconds)
+        age = milliseconds == .max ? nil : .milliseconds(UInt64(milliseconds))
+    }
+}
+
 /// Reads a part of a shard from any replica.
 package struct BackupRequest: Request, Hashable {
     package typealias Reply = BackupReply
@@ -121,6 +147,8 @@ package struct BackupRequest: Request, Hashable {
     /// The number of the backup's cluster map; 0 = it has none.
     package var mapNumber: UInt64
     package var part: BackupPart
+    /// A request with a report reads nothing.
+    package var report: BackupReport?
 
     package init(to node: NodeID, shard: ShardID, mapNumber: UInt64, part: BackupPart) {
         self.node = node
@@ -139,6 +167,9 @@ package struct BackupRequest: Request, Hashable {
         try coder.field(&shard)
         try coder.field(&mapNumber)
         try coder.field(&part)
+        var reports = report.map { [$0] } ?? []
+        try coder.list(&reports, countAs: UInt8.self, "reports", atMost: 1)
+        report = reports.first
     }
 }
 
@@ -147,9 +178,14 @@ package struct BackupReply: ClientMessage {
 
     package var founding: UInt64
     package var mapNumber: UInt64
+    /// As in the node's map.
+    package var lineage = Lineage()
+    package var restoredIn = Epoch.zero
     package var applied = LogEnd.blank
     /// Whether the replica has a leader, and has caught up with it.
     package var isCurrent = false
+    /// Whether the replica lacks sorted runs. If they were given up, it still offers a base.
+    package var lacksRuns = false
     /// For entries: the one before them. Its term is 0 if the replica does not know it.
     package var previous = LogEnd.blank
     /// The term that all entries in this reply share.
@@ -158,18 +194,24 @@ package struct BackupReply: ClientMessage {
     /// does not have it.
     package var bytes = Slab.empty
 
-    package init(founding: UInt64, mapNumber: UInt64) {
-        self.founding = founding
-        self.mapNumber = mapNumber
+    /// - Parameter map: the map that the node uses.
+    package init(_ map: ClusterMap) {
+        founding = map.founding
+        mapNumber = map.number
+        lineage = map.lineage
+        restoredIn = map.restoredIn
     }
 
-    package static let blank = BackupReply(founding: 0, mapNumber: 0)
+    package static let blank = BackupReply(.blank)
 
     package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&founding)
         try coder.field(&mapNumber)
+        try coder.field(&lineage)
+        try coder.field(&restoredIn)
         try coder.field(&applied)
         try coder.field(&isCurrent, "current replica")
+        try coder.field(&lacksRuns, "lack of runs")
         try coder.field(&previous)
         try coder.field(&term)
         try coder.rest(&bytes)
@@ -185,8 +227,8 @@ package struct RestoreRequest: Request {
     package var node: NodeID
     /// The epoch that the disaster recovery begins.
     package var epoch: Epoch
-    /// Where the backup ends.
-    package var end: LogEnd
+    package var stretch: SavedStretch
+    /// Blank if the stretch has none.
     package var base: BackupBase
     package var part = BackupPart.base
     /// The term that all entries in this request share.
@@ -194,22 +236,22 @@ package struct RestoreRequest: Request {
     /// Entries and sorted runs are as in the files. A checkpoint comes in `SnapshotChunk`s.
     package var bytes = Slab.empty
 
-    package init(to node: NodeID, epoch: Epoch, end: LogEnd, base: BackupBase) {
+    package init(to node: NodeID, epoch: Epoch, stretch: SavedStretch, base: BackupBase) {
         self.node = node
         self.epoch = epoch
-        self.end = end
+        self.stretch = stretch
         self.base = base
     }
 
     package var senders: Senders { .operators }
     package func target(_ slots: SlotMap) -> RequestTarget { .node(node) }
 
-    package static let blank = RestoreRequest(to: .zero, epoch: .zero, end: .blank, base: .blank)
+    package static let blank = RestoreRequest(to: .zero, epoch: .zero, stretch: .blank, base: .blank)
 
     package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&node)
         try coder.field(&epoch)
-        try coder.field(&end)
+        try coder.field(&stretch)
         try coder.field(&base)
         try coder.field(&part)
         try coder.field(&term)

@@ -9,10 +9,16 @@ import SuanpanWire
 /// What the heads of a backup's files say (docs/reference/backup.md). It needs about 300 bytes for each piece.
 struct Store {
     let files: any BackupFiles
+    private let mendsHeads: Bool
     /// The newest cluster map in the backup.
     private(set) var map: ClusterMap?
+    /// The epoch of each map.
+    private(set) var epochs: [EpochID] = []
     /// The bases whose checkpoint and sorted runs are all present.
     private(set) var bases: [StoredBase] = []
+    /// The bases that lack a file, and the pieces of all log files. Only a damaged backup needs them.
+    private(set) var partialBases: [StoredBase] = []
+    private(set) var allPieces: [Piece] = []
     /// The files that were left out, and why.
     private(set) var problems: [BackupError] = []
     private(set) var lastNumber: UInt64 = 0
@@ -20,14 +26,18 @@ struct Store {
     /// For each shard, the first log file that continues from the start of its history. An error about a gap names it.
     private var firstFiles: [ShardID: String] = [:]
 
-    /// - Parameter cluster: the one that the files must belong to; `nil` = that of the newest map.
-    init(_ files: any BackupFiles, cluster: ClusterID?) throws(BackupError) {
+    /// - Parameters:
+    ///   - cluster: the one that the files must belong to; `nil` = that of the newest map.
+    ///   - mendsHeads: whether a file is used although a bit of its head is wrong. It is still among the `problems`.
+    init(_ files: any BackupFiles, cluster: ClusterID?, mendsHeads: Bool = false) throws(BackupError) {
+        self.mendsHeads = mendsHeads
         self.files = files
         let names = try files.names().sorted()
         for name in names.reversed() where Name.numbers(in: name, of: "map") != nil {
             guard let file: Envelope<ClusterMap> = read(name) else { continue }
-            if cluster ?? file.cluster == file.cluster {
+            if cluster ?? file.cluster == file.cluster, map?.lineage.continues(file.head.lineage) ?? true {
                 map = map ?? file.head
+                epochs.append(file.head.lineage.newest)
             } else {
                 problems.append(.foreign(name))
             }
@@ -37,14 +47,15 @@ struct Store {
             guard let base = (read(name) as Envelope<BackupBase>?)?.head else { continue }
             let missing = ([Name.checkpoint(of: name)] + base.runs.map(Name.run)).filter { !present.contains($0) }
             problems += missing.map { .missing($0, neededBy: name) }
-            if missing.isEmpty { bases.append((name, base)) }
+            if missing.isEmpty { bases.append((name, base)) } else { partialBases.append((name, base)) }
         }
         readLogs(names)
     }
 
     private mutating func read<Head>(_ name: String) -> Envelope<Head>? {
         do { return try Envelope(name, in: files, of: map) } catch { problems.append(error) }
-        return nil
+        guard mendsHeads, problems.last == .damaged(name) else { return nil }
+        return Envelope.mending(name, in: files, of: map)
     }
 
     private mutating func readLogs(_ names: [String]) {
@@ -53,6 +64,7 @@ struct Store {
         /// For each log position at which no earlier piece ends, the first file with a piece that begins there.
         var claims: [LogEnd: String] = [:]
         for name in names {
+            if name.hasPrefix("log-"), name.hasSuffix(".damaged") { readSetAside(name) }
             guard let number = Name.numbers(in: name, of: "log")?[0] else { continue }
             guard let file: Envelope<Pieces> = read(name) else { continue }
             lastNumber = max(lastNumber, number)
@@ -61,6 +73,7 @@ struct Store {
                 piece.file = name
                 piece.offset = offset
                 offset += Int(piece.length)
+                allPieces.append(piece)
                 if tips[piece.end.shard]?.end.isBehind(piece.end) ?? true { tips[piece.end.shard] = piece }
                 if pieces[piece.before] == nil, claims[piece.before] == nil { claims[piece.before] = name }
                 if !piece.isEmpty { pieces[piece.end] = piece }
@@ -75,6 +88,20 @@ struct Store {
             history.pieces.reverse()
             histories[shard] = history
             firstFiles[shard] = claims[history.start]
+        }
+    }
+
+    /// The scrub has replaced such a file, but could not fetch the pieces of a shard that is down.
+    private mutating func readSetAside(_ name: String) {
+        guard mendsHeads, let map, !map.downShards.isEmpty,
+            let file = (try? Envelope<Pieces>(name, in: files, of: map)) ?? Envelope.mending(name, in: files, of: map)
+        else { return }
+        var offset = file.end
+        for var piece in file.head.all {
+            piece.file = name
+            piece.offset = offset
+            offset += Int(piece.length)
+            if map.isDown(piece.end.shard) { allPieces.append(piece) }
         }
     }
 
@@ -119,28 +146,56 @@ package struct VerifiedBackup {
 
     let store: Store
     /// The newest cluster map, with the highest incarnations that any log names.
-    private var map: ClusterMap
+    private(set) var map: ClusterMap
+    /// The shards that are undamaged.
     package private(set) var shards: [Shard] = []
-    private var problems: [BackupError]
+    /// What can be restored, in ascending order for each shard.
+    private(set) var stretches: [Stretch] = []
+    /// What is damaged or missing. Only `init(salvaging:)` allows any.
+    package private(set) var problems: [BackupError]
     /// The sorted runs that were checked, with the digest at their start.
     private var runs: [RunName: UInt64] = [:]
 
-    package var content: DisasterRecovery.Backup { DisasterRecovery.Backup(map: map, ends: shards.map(\.end)) }
+    package var content: DisasterRecovery.Backup {
+        var content = DisasterRecovery.Backup(map: map, ends: store.shards.compactMap(end))
+        content.stretches = stretches.map(\.saved)
+        for stretch in stretches where stretch.base != nil { content.missing[stretch.history.shard] = stretch.missing }
+        content.epochs = store.epochs
+        return content
+    }
 
     package init(_ files: any BackupFiles, cluster: ClusterID? = nil) throws(Problems) {
-        do { store = try Store(files, cluster: cluster) } catch { throw Problems(all: [error]) }
-        problems = store.problems
-        guard let newest = store.map else { throw Problems(all: problems.isEmpty ? [.noMap] : problems) }
-        map = newest
-        for shard in store.shards { attempt { (backup) throws(BackupError) in try backup.check(shard) } }
+        try self.init(salvaging: files, cluster: cluster)
         guard problems.isEmpty else { throw Problems(all: problems) }
     }
 
-    private mutating func attempt(_ check: (inout Self) throws(BackupError) -> Void) {
-        do { try check(&self) } catch { if !problems.contains(error) { problems.append(error) } }
+    /// Keeps what is intact of each shard, if files are damaged or missing.
+    package init(salvaging files: any BackupFiles, cluster: ClusterID? = nil) throws(Problems) {
+        do { store = try Store(files, cluster: cluster, mendsHeads: true) } catch { throw Problems(all: [error]) }
+        problems = store.problems
+        guard let newest = store.map else { throw Problems(all: problems.isEmpty ? [.noMap] : problems) }
+        map = newest
+        for shard in store.shards {
+            // The backup of a cluster that goes on without a shard need not have it.
+            let known = problems
+            attempt { (backup) throws(BackupError) in try backup.check(shard) }
+            if shards.last?.end.shard != shard { stretches += salvage(shard) }
+            if map.isDown(shard) { problems = known }
+        }
+        guard problems.allSatisfy(\.isDamage) else { throw Problems(all: problems) }
     }
 
-    private mutating func note(_ membership: Membership) {
+    /// Returns whether the check has passed.
+    @discardableResult
+    mutating func attempt(_ check: (inout Self) throws(BackupError) -> Void) -> Bool {
+        do { try check(&self) } catch {
+            if !problems.contains(error) { problems.append(error) }
+            return false
+        }
+        return true
+    }
+
+    mutating func note(_ membership: Membership) {
         for replica in membership.members where replica.incarnation > map.incarnation(of: replica.node) {
             map.give(replica)
         }
@@ -156,16 +211,17 @@ package struct VerifiedBackup {
         var shard = Shard(end: history.end, checkpoint: newest.base.checkpoint)
         var next: Ordinal?
         for piece in history.pieces {
-            attempt { (backup) throws(BackupError) in try backup.check(piece, of: &shard, next: &next) }
+            try check(piece, of: &shard, next: &next)
         }
         for base in bases.dropLast(history.start.index == .zero ? 1 : 0) {
-            attempt { (backup) throws(BackupError) in try backup.check(base, in: history) }
+            try check(base, in: history)
         }
         shards.append(shard)
+        stretches.append(Stretch(history: history, base: newest, next: next ?? .zero))
     }
 
     /// Rejects entries that are malformed or out of sequence: applying one would crash the restored node.
-    private mutating func check(_ piece: Piece, of shard: inout Shard, next: inout Ordinal?) throws(BackupError) {
+    mutating func check(_ piece: Piece, of shard: inout Shard, next: inout Ordinal?) throws(BackupError) {
         var ordinal = next.take()
         let bytes = try store.bytes(of: piece)
         var isSound = piece.before.term <= piece.end.term
@@ -210,7 +266,7 @@ package struct VerifiedBackup {
         }
     }
 
-    private mutating func startDigest(of name: RunName) throws(BackupError) -> UInt64 {
+    mutating func startDigest(of name: RunName) throws(BackupError) -> UInt64 {
         if let digest = runs[name] { return digest }
         var file = RunFileCheck(name, cluster: map.topology.cluster)
         while !file.isComplete {

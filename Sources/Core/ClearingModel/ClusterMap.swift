@@ -29,6 +29,10 @@ public struct ClusterMap: Hashable, Sendable {
         /// entries there.
         public var certain = Ordinal(.max)
         public var certainAt = WallTime.zero
+        /// Nothing was left of the shard, so it has not continued.
+        public var isDown = false
+        /// The preview has named old entries or sorted runs as missing, and the operator has given them up.
+        public var givesUpPast = false
 
         public init(_ shard: ShardID, in epoch: Epoch, kept: LogIndex) {
             self.shard = shard
@@ -73,13 +77,20 @@ public struct ClusterMap: Hashable, Sendable {
     public var deadAfterSeconds = usualDeadAfterSeconds
     /// An operator has requested a rebalance, and it is not finished.
     public var wantsRebalance = false
-    /// The random number of the disaster recovery that began this epoch; 0 in epoch 0.
-    public var recovery: UInt64 = 0
+    /// The id of this epoch, and those of its ancestors.
+    public var lineage = Lineage()
+    /// The last epoch that began from a backup alone, without any disk; 0 = none did.
+    public var restoredIn = Epoch.zero
     public var survivors: [Survivor] = []
     /// The losses of all epochs, oldest first.
     public var losses: [Loss] = []
+    /// By shard: the last epoch at whose start it may have lost deposits or withdrawals that a central bank has booked.
+    /// Empty in epoch 0.
+    public var transfersLostIn: [Epoch] = []
     /// The forks of this epoch. While there is one, no window is settled.
     public var forks: [Fork] = []
+    /// Where the cluster's backup was last written, as `HOST:DIRECTORY`. Empty if it has never had one.
+    public var backup = ""
 
     /// The first map of a cluster.
     public init(_ topology: ClusterTopology, founding: UInt64) {
@@ -108,6 +119,16 @@ public struct ClusterMap: Hashable, Sendable {
 
     /// The last epoch at whose start a shard had lost its quorum; 0 = it never had.
     public func lostIn(_ shard: ShardID) -> Epoch { losses.last { $0.shard == shard }?.epoch ?? .zero }
+
+    /// Whether the cluster goes on without this shard. Only a recovery with a backup can bring it back.
+    public func isDown(_ shard: ShardID) -> Bool { losses.last { $0.shard == shard }?.isDown ?? false }
+
+    public var downShards: [ShardID] { topology.placements.map(\.shard).filter(isDown) }
+
+    /// The shard's element of `transfersLostIn`; 0 = it has never lost any.
+    public func lostTransfersIn(_ shard: ShardID) -> Epoch {
+        transfersLostIn.dropFirst(Int(shard.rawValue)).first ?? .zero
+    }
 
     public var deadAfter: MonotonicTime.Span { .seconds(UInt64(deadAfterSeconds)) }
 

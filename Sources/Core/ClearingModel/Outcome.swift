@@ -255,11 +255,15 @@ public enum RefusalCode: UInt8, Error, Sendable, CaseIterable {
     case tooManyConnections = 16
     /// The leader's clock is days ahead of its log, and no operator has confirmed the date.
     case dateNotConfirmed = 17
+    /// The request needs older ids or refunds that were given up after a loss. Its id may have been decided before.
+    /// Only a recovery with a backup can change that, so the client does not repeat it.
+    case unavailableForGood = 18
 
     /// Whether the same request, unchanged, may succeed later or on another node.
     public var isTransient: Bool {
         switch self {
-        case .notLeader, .overloaded, .diskFull, .unavailable, .shuttingDown, .tooManyConnections, .dateNotConfirmed:
+        case .notLeader, .overloaded, .diskFull, .unavailable, .shuttingDown, .tooManyConnections, .dateNotConfirmed,
+            .unavailableForGood:
             true
         default: false
         }
@@ -275,6 +279,7 @@ public enum RefusalCode: UInt8, Error, Sendable, CaseIterable {
         case .overloaded: "overloaded"
         case .diskFull: "disk full"
         case .dateNotConfirmed: "the date waits for 'suanpan window calendar confirm'"
+        case .unavailableForGood: "unavailable, because the index of its day was given up after a loss"
         case .tooManyConnections: "too many connections"
         default: name
         }

@@ -1,5 +1,5 @@
 /// One node, as every node and every client knows it.
-public struct TopologyNode: Hashable, Sendable {
+public struct TopologyNode: Codable, Hashable, Sendable {
     public var id: NodeID
     public var city: String
     public var dataCentre: String
@@ -11,14 +11,27 @@ public struct TopologyNode: Hashable, Sendable {
     public var port: UInt16
     /// Port on the loopback address for `/metrics`, `/healthz` and `/status`.
     public var adminPort: UInt16
+    /// The machine that the node may share with others. `nil` = the node's own, which is called `node-ID`.
+    public var machine: String?
 
-    public init(id: NodeID, city: String, dataCentre: String, address: String, port: UInt16, adminPort: UInt16) {
+    public init(
+        id: NodeID, city: String, dataCentre: String, address: String, port: UInt16, adminPort: UInt16,
+        machine: String? = nil
+    ) {
         self.id = id
         self.city = city
         self.dataCentre = dataCentre
         self.address = address
         self.port = port
         self.adminPort = adminPort
+        self.machine = machine
+    }
+
+    /// The same node with the address and the ports of another one.
+    public func moved(to other: TopologyNode) -> TopologyNode {
+        TopologyNode(
+            id: id, city: city, dataCentre: dataCentre, address: other.address, port: other.port,
+            adminPort: other.adminPort, machine: machine)
     }
 
     /// Whether `address` is a host name. The last part of a name is never a number (RFC 1123).
@@ -142,7 +155,8 @@ public struct PlacementError: Error, Hashable, Sendable, CustomStringConvertible
 }
 
 extension ShardPlacement {
-    /// Spreads each group's replicas over cities, then data centres, then nodes, and the leaders evenly over nodes.
+    /// Spreads each group's replicas over cities, then data centres, then nodes, and the leaders evenly over nodes and
+    /// machines. No machine gets two replicas of a group.
     ///
     /// Deterministic; O(shards × nodes²). The directory comes first in the result.
     public static func spread(
@@ -156,22 +170,29 @@ extension ShardPlacement {
             throw PlacementError(
                 "\(replicas) replicas do not fit on \(nodes.count) nodes: add nodes or use fewer replicas")
         }
+        guard replicas <= nodes.machineCount else {
+            throw PlacementError(
+                "\(replicas) replicas need as many machines, and the nodes are on \(nodes.machineCount): add machines "
+                    + "or use fewer replicas")
+        }
+        // For each node, the nodes of its machine.
+        let together = nodes.map { node in nodes.indices.filter { nodes[$0].sharesMachine(with: node) } }
         var held = [Int](repeating: 0, count: nodes.count)
         var led = [Int](repeating: 0, count: nodes.count)
         return (0...shardCount).map { shard in
             var chosen: [Int] = []
-            for position in 0..<replicas {
-                let sameCity = { (i: Int) in chosen.filter { nodes[$0].city == nodes[i].city }.count }
-                let sameCentre = { (i: Int) in
-                    chosen.filter { nodes[$0].city == nodes[i].city && nodes[$0].dataCentre == nodes[i].dataCentre }
-                        .count
-                }
-                let next = nodes.indices.filter { !chosen.contains($0) }.min { a, b in
-                    let first = position == 0 && shard > 0
-                    return (sameCity(a), sameCentre(a), first ? led[a] : 0, held[a], led[a], a)
-                        < (sameCity(b), sameCentre(b), first ? led[b] : 0, held[b], led[b], b)
-                }!
-                chosen.append(next)
+            func rank(_ index: Int) -> [Int] {
+                func ofMachine(_ counts: [Int]) -> Int { together[index].reduce(0) { $0 + counts[$1] } }
+                let inCity = chosen.filter { nodes[$0].city == nodes[index].city }
+                let inCentre = inCity.filter { nodes[$0].dataCentre == nodes[index].dataCentre }
+                let first =
+                    chosen.isEmpty && shard > 0 ? [led[index], ofMachine(led)] : [inCity.count, inCentre.count]
+                return first + [held[index], ofMachine(held), led[index]]
+            }
+            for _ in 0..<replicas {
+                let free = nodes.indices.filter { !together[$0].contains(where: chosen.contains) }
+                let ranked = free.map { (index: $0, rank: rank($0)) }
+                chosen.append(ranked.min { $0.rank.lexicographicallyPrecedes($1.rank) }!.index)
             }
             for index in chosen { held[index] += 1 }
             // The directory's leader is not counted, so that the leaders of clearing shards are spread evenly.

@@ -74,6 +74,7 @@ final class Notices: NodePart {
                 "node \(node) writes entries of schema \(notice.schema), and node \(me.node) of schema "
                     + "\(EntryHeader.schema): use the same version of the program on all nodes")
         }
+        peer.claimants.heard(connection.process, in: context.map.lineage, now: now)
         payments.learn(notice.windows)
         for lead in notice.leads {
             let before = links.leaders[lead.shard]

@@ -12,7 +12,13 @@ package struct DisasterRecovery: Sendable {
     package struct Backup: Hashable, Sendable {
         /// Its newest map, with the highest incarnations that any of its logs names.
         package var map: ClusterMap
+        /// How far each shard can be restored on an empty disk, and what it then lacks.
         package var ends: [LogEnd]
+        package var missing: [ShardID: MissingPast] = [:]
+        package var stretches: [SavedStretch] = []
+        /// The epochs of which it has a map.
+        package var epochs: [EpochID] = []
+        package var isReadOnly = false
 
         package init(map: ClusterMap, ends: [LogEnd]) {
             self.map = map
@@ -20,22 +26,12 @@ package struct DisasterRecovery: Sendable {
         }
     }
 
-    /// The replica or backup from which a shard continues after it has lost its quorum.
-    package struct Source: Hashable, Sendable {
-        package let node: NodeID
-        /// The end of the log that is kept. Later entries are lost.
-        package let end: LogEnd
-        /// Whether `end` is that of the backup, which has at least as much as the node.
-        package let needsBackup: Bool
-        package let replicasLeft: Int
-
-        package var shard: ShardID { end.shard }
-    }
-
     package struct Plan: Hashable, Sendable {
         /// The first map of the new epoch.
         package let map: ClusterMap
-        package let sources: [Source]
+        package fileprivate(set) var sources: [Source]
+        /// Why each of the shards that stay down does: `nothingLeft` or `noPlace`.
+        package let down: [Refusal]
         /// The disks that must never run again.
         package let lostDisks: [ReplicaID]
         /// The replicas with other committed entries than their shard's source, and where their logs end. The end is
@@ -51,9 +47,12 @@ package struct DisasterRecovery: Sendable {
         case running(NodeID)
         /// The node runs on a disk that was replaced, or that an earlier disaster recovery has given up.
         case givenUp(NodeID)
+        /// The node's disk is of an epoch that the backup does not record, or of a sibling epoch. It may be left from a
+        /// rehearsal.
+        case otherHistory(NodeID, EpochID)
         /// Neither a node nor the backup has a usable replica.
         case nothingLeft(ShardID)
-        /// Only the backup has the shard, and none of these nodes runs on an empty disk to take it.
+        /// No node has the shard, and none of these nodes runs on an empty disk to take it.
         case noPlace(ShardID, [NodeID])
         /// The node belongs to another founding than the others, or than the backup.
         case otherFounding(NodeID)
@@ -85,10 +84,15 @@ package struct DisasterRecovery: Sendable {
     /// How long a node may stay empty after it was offered an incarnation.
     private static let storing = MonotonicTime.Span.seconds(2)
 
+    /// Whether a central bank may have booked deposits or withdrawals. Then the recovered shards wait for them.
+    package var hasCentralBank = false
+    /// The earlier recoveries of this workspace. Confirm a plan only if no other one was added meanwhile: then the
+    /// epochs of one workspace are never siblings.
+    package var earlier = RecoveryRecord()
     package private(set) var step: Step
     private var phase = Phase.surveying
     private let lost: [NodeID]
-    private let backup: Backup?
+    let backup: Backup?
     private let isForced: Bool
     private let recorded: Epoch
     private let number: UInt64
@@ -98,8 +102,8 @@ package struct DisasterRecovery: Sendable {
     private var nodes: [TopologyNode]
     /// The nodes that this round has asked, and the replies of those that have replied.
     private var asked: [NodeID] = []
-    private var replies: [RecoveryReply] = []
-    private var plan: Plan?
+    private(set) var replies: [RecoveryReply] = []
+    private(set) var plan: Plan?
     private var sources: [Source] = []
     private var unrestored: ArraySlice<Source> = []
     /// The empty nodes that were sent the map with their incarnation, whether or not they have replied.
@@ -186,7 +190,9 @@ package struct DisasterRecovery: Sendable {
             // The disk that took the incarnation may be lost by now, and the next one must not take it too. An empty
             // disk ignores a map that comes with shards to lead.
             let map = offered.contains(next.id) && leads.isEmpty ? nil : plan?.map
-            return step = .send(RecoveryRequest(to: next.id, map: map, leads: leads), next)
+            var request = RecoveryRequest(to: next.id, map: map, leads: leads)
+            request.saved = backup?.stretches ?? []
+            return step = .send(request, next)
         }
         replies.removeAll { site($0.replica.node) == nil }
         do throws(Refusal) {
@@ -202,7 +208,7 @@ package struct DisasterRecovery: Sendable {
     }
 
     /// The replies of the nodes that have a disk with data.
-    private var survivors: [RecoveryReply] { replies.filter { $0.map != nil } }
+    var survivors: [RecoveryReply] { replies.filter { $0.map != nil } }
 
     private func hasQuorum(_ replica: RecoveryReply.Replica) -> Bool {
         survivors.count { replica.voters.contains($0.replica) } > replica.voters.count / 2
@@ -213,7 +219,39 @@ package struct DisasterRecovery: Sendable {
         survivors.compactMap { $0[shard] }.first { $0.leads && hasQuorum($0) }
     }
 
+    /// The parent of the next epoch: the newest one of the workspace, the backup and the disks. They must all be of one
+    /// history.
+    private func parent() throws(Refusal) -> Lineage {
+        var parent = earlier.lineage
+        if let saved = backup?.map.lineage, !parent.continues(saved) { parent = saved }
+        for reply in survivors {
+            guard let map = reply.map else { continue }
+            let own = map.lineage
+            guard isRecorded(map), !own.isSibling(of: parent) else {
+                throw .otherHistory(reply.replica.node, own.newest)
+            }
+            if own.continues(parent) { parent = own }
+        }
+        return parent
+    }
+
+    /// Whether a disk with this map may be joined with the backup. To descend from the backup's epoch is not enough:
+    /// the disk of a rehearsal does so too.
+    private func isRecorded(_ map: ClusterMap) -> Bool {
+        guard let backup, map.epoch > .zero else { return true }
+        // If the backup has gone on in the epoch before a restore, the real cluster has outlived that restore.
+        let isOutlived = map.losses.contains { loss in
+            loss.epoch == map.restoredIn && !loss.isDown
+                && backup.ends.contains { $0.shard == loss.shard && $0.term.epoch < loss.epoch && $0.index > loss.kept }
+        }
+        if isOutlived { return false }
+        if backup.epochs.contains(map.lineage.newest) { return true }
+        // A restore from this very backup would have written to it, if it could.
+        return earlier.unsaved.contains(map.lineage.newest) && (backup.isReadOnly || map.restoredIn <= backup.map.epoch)
+    }
+
     private mutating func endSurvey() throws(Refusal) -> Step {
+        let parent = try parent()
         let silent = nodes.map(\.id).filter { node in !replies.contains { $0.replica.node == node } }
         let unnamed = silent.filter { !lost.contains($0) }
         // A node may still read its log.
@@ -227,13 +265,13 @@ package struct DisasterRecovery: Sendable {
         let mayElect = leaderless.contains { shard in survivors.contains { $0[shard].map(hasQuorum) ?? false } }
         // An earlier disaster recovery may have given every shard a leader, and still be unfinished.
         let isUnfinished = shards.contains { leader(of: $0).map { $0.epoch < map.epoch } ?? false }
+        if mayWait, leaderless.contains(where: mayRepair) { return .pause }
         if mayWait, mayElect || (leaderless.isEmpty ? isUnfinished : !unnamed.isEmpty) { return .pause }
         // The central bank or the backup may know an epoch that was interrupted, or that old disk images lack.
-        let epoch = max(map.epoch, recorded)
-        let lostShards = shards.filter { leaderless.contains($0) || !forks(of: $0, map).isEmpty }
-        guard isForced || isUnfinished || !lostShards.isEmpty || survivors.allSatisfy({ $0.map?.epoch != epoch }) else {
-            return .done(nil)
-        }
+        let epoch = max(parent.newest.number, recorded)
+        let lostShards = shards.filter { leader(of: $0)?.isStuck ?? true || !forks(of: $0, map).isEmpty }
+        let needsEpoch = isForced || isUnfinished || survivors.allSatisfy { $0.map?.epoch != epoch }
+        guard needsEpoch || !lostShards.isEmpty else { return .done(nil) }
         guard unnamed.isEmpty else { throw .silent(unnamed) }
         for reply in survivors {
             let node = reply.replica.node
@@ -246,25 +284,49 @@ package struct DisasterRecovery: Sendable {
             else { throw .givenUp(node) }
         }
         guard epoch < .last else { throw .exhausted }
-        return .confirm(try makePlan(for: lostShards, in: epoch.next, after: map))
+        let plan = try makePlan(for: lostShards, in: epoch.next, after: map)
+        // Without a shard that can pay, or with the same shards as before, another epoch would help nobody.
+        let changesNothing = !needsEpoch && plan.sources.isEmpty && lostShards == map.downShards
+        if let reason = plan.down.first, changesNothing || plan.down.count == shards.count - 1 { throw reason }
+        return .confirm(plan)
     }
 
-    private func forks(of shard: ShardID, _ map: ClusterMap) -> [ClusterMap.Fork] {
+    func forks(of shard: ShardID, _ map: ClusterMap) -> [ClusterMap.Fork] {
         (map.forks + survivors.filter { $0.map?.epoch == map.epoch }.flatMap(\.forks)).filter { $0.shard == shard }
     }
 
     private func makePlan(for lost: [ShardID], in epoch: Epoch, after old: ClusterMap) throws(Refusal) -> Plan {
-        let sources = try lost.map { shard throws(Refusal) in try choose(shard, old) }
         var map = old
+        var sources: [Source] = []
+        var down: [Refusal] = []
+        for shard in lost {
+            do throws(Refusal) { sources.append(try choose(shard, old)) } catch {
+                if shard.isDirectory { throw error }
+                // It never begins empty: the other shards would take back all that it has ever paid them.
+                var loss = ClusterMap.Loss(shard, in: epoch, kept: LogIndex(.max))
+                loss.isDown = true
+                if !old.isDown(shard) { map.losses.append(loss) }
+                down.append(error)
+            }
+        }
         map.number = Term.start(of: epoch).next.rawValue
-        map.recovery = number
+        map.lineage = Lineage(try parent().epochs + [EpochID(epoch, random: number)])
+        if survivors.isEmpty { map.restoredIn = epoch }
         map.losses += sources.map { source in
             var loss = ClusterMap.Loss(source.shard, in: epoch, kept: source.end.index)
+            loss.givesUpPast = source.missing != .blank
             let usable = survivors.compactMap { $0[source.shard] }.filter(\.isUsable)
             // A backup has only committed entries.
             if !source.needsBackup, let best = usable.max(by: { $0.applied < $1.applied }) {
                 loss.certain = best.applied
                 loss.certainAt = best.end.ledgerTime
+            }
+            for stretch in backup?.stretches ?? []
+            where source.usesBackup && !source.shard.isDirectory && stretch.end.shard == source.shard
+                && stretch.end.ledgerTime == source.end.ledgerTime && stretch.next > loss.certain
+            {
+                loss.certain = stretch.next
+                loss.certainAt = stretch.end.ledgerTime
             }
             // Subscribers may have followed the other side of a fork.
             for fork in forks(of: source.shard, old) where !fork.shard.isDirectory && fork.certain <= loss.certain {
@@ -279,6 +341,12 @@ package struct DisasterRecovery: Sendable {
                 givenUp.updateValue(survivors.first { $0.replica == fork.replica }?[fork.shard]?.end, forKey: fork)
             }
         }
+        // On old disk images, a shard has lost entries although it has a leader.
+        let areAllHit = isForced || survivors.allSatisfy { $0.map?.epoch.next != epoch }
+        map.transfersLostIn = old.topology.placements.map(\.shard).map { shard in
+            let isHit = areAllHit || sources.contains { $0.shard == shard }
+            return hasCentralBank && isHit && !shard.isDirectory ? epoch : old.lostTransfersIn(shard)
+        }
         map.forks = []
         map.survivors = []
         var lostDisks: [ReplicaID] = []
@@ -292,50 +360,21 @@ package struct DisasterRecovery: Sendable {
             let next = ReplicaID(node: node, incarnation: old.incarnation(of: node).next)
             map.give(next)
             // Other empty disks join by themselves, when their shards have a leader.
-            if sources.contains(where: { $0.node == node }) { map.survivors.append(.init(next, since: epoch)) }
+            if sources.contains(where: { $0.node == node || $0.helper == node }) {
+                map.survivors.append(.init(next, since: epoch))
+            }
         }
         var bytes = WireWriter()
         map.encode(into: &bytes)
         guard bytes.count < Limits.maximumSectionBytes - 8 else { throw .exhausted }
-        return Plan(map: map, sources: sources, lostDisks: lostDisks, forks: givenUp)
-    }
-
-    /// The newest log has every committed entry that any of the others has.
-    private func choose(_ shard: ShardID, _ map: ClusterMap) throws(Refusal) -> Source {
-        // A replica that the plan gives up is not halted for a moment if its node restarts.
-        let forked = plan?.forks.keys.filter { $0.shard == shard }.map(\.replica) ?? []
-        let usable = survivors.filter { !forked.contains($0.replica) }.compactMap { reply in
-            reply[shard].flatMap { $0.isUsable ? (node: reply.replica.node, end: $0.end) : nil }
-        }
-        let best = usable.max { $0.end.isBehind($1.end) }
-        let left = usable.count { $0.end.index > .zero }
-        // The backup may have followed the side of a fork that is given up.
-        let isForked = left > 0 && !(forked.isEmpty && forks(of: shard, map).isEmpty)
-        let saved = isForked ? nil : backup?.ends.first { $0.shard == shard }
-        // A replica that ends where the backup does may be from an interrupted restore, and still lack its sorted runs.
-        if let best, left > 0, saved?.isBehind(best.end) ?? true {
-            return Source(node: best.node, end: best.end, needsBackup: false, replicasLeft: left)
-        }
-        guard let saved else {
-            // If all first disks are there and have no entry, the shard has never started.
-            let first = map.fixed.placement(of: shard)?.nodes.map { ReplicaID(node: $0, incarnation: .first) } ?? []
-            guard let best, usable.count >= first.count, first.allSatisfy(survivors.map(\.replica).contains) else {
-                throw .nothingLeft(shard)
-            }
-            return Source(node: best.node, end: best.end, needsBackup: false, replicasLeft: 0)
-        }
-        let empty = map.wanted(shard).first { node in
-            usable.contains { $0.node == node } || replies.contains { $0.replica.node == node && $0.map == nil }
-        }
-        guard let node = (left > 0 ? best?.node : empty) else { throw .noPlace(shard, map.wanted(shard)) }
-        return Source(node: node, end: saved, needsBackup: saved.index > .zero, replicasLeft: left)
+        return Plan(map: map, sources: sources, down: down, lostDisks: lostDisks, forks: givenUp)
     }
 
     private mutating func follow(_ plan: Plan) throws(Refusal) {
         let map = plan.map
         let epoch = plan.map.epoch
         let entered = survivors.filter { $0.map?.epoch ?? .zero >= epoch }
-        guard entered.allSatisfy({ $0.map?.epoch == epoch && $0.map?.recovery == number }) else { throw .overtaken }
+        guard entered.allSatisfy({ $0.map?.lineage == map.lineage }) else { throw .overtaken }
         if let offeredAt, now - offeredAt >= Self.storing,
             replies.contains(where: { $0.map == nil && offered.contains($0.replica.node) })
         {
@@ -350,15 +389,17 @@ package struct DisasterRecovery: Sendable {
             // Choose the sources again: the logs could still grow until every survivor had entered the new epoch.
             sources = try plan.sources.map { source throws(Refusal) in try choose(source.shard, map) }
             guard zip(sources, plan.sources).allSatisfy({ !$0.end.isBehind($1.end) }) else { throw .overtaken }
-            unrestored = sources.filter(\.needsBackup)[...]
+            unrestored = (sources.compactMap(helperRestore) + sources.filter(\.usesBackup))[...]
             return beginRound(.leading)
         }
         // A disk that was given up may still run.
         replies = entered
         // The directory begins the epoch after all others.
         let shards = map.topology.placements.map(\.shard)
-        guard let late = shards.last(where: { leader(of: $0)?.epoch != epoch }) else {
-            return step = .done(Plan(map: map, sources: sources, lostDisks: plan.lostDisks, forks: plan.forks))
+        guard let late = shards.last(where: { !map.isDown($0) && leader(of: $0)?.epoch != epoch }) else {
+            var done = plan
+            done.sources = sources
+            return step = .done(done)
         }
         let name = late.isDirectory ? "the directory" : "shard \(late)"
         waitingFor = name + (leader(of: late) == nil ? " has no leader" : " has not begun epoch \(epoch)")

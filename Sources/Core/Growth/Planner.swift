@@ -129,18 +129,25 @@ package struct Planner {
         }
     }
 
+    /// The spares on whose machine no replica of the shard stays. The machine of the source is such a one.
+    private func spares(for shard: ShardID, from: NodeID) -> [TopologyNode] {
+        let staying = others(shard, than: from)
+        return spares(for: shard).filter { !staying.contains(where: $0.sharesMachine) }
+    }
+
     private func targets(for shard: ShardID, from: NodeID) -> [TopologyNode] {
-        spares(for: shard).filter { keepsCities(shard, from: from, to: $0) && hasRoom($0.id, for: shard) }
+        spares(for: shard, from: from).filter { keepsCities(shard, from: from, to: $0) && hasRoom($0.id, for: shard) }
     }
 
     /// Why `targets` is empty.
     private func lack(of shard: ShardID, from: NodeID) -> String {
-        let spares = spares(for: shard)
         let city = map.topology.node(from)?.city ?? "its city"
-        if spares.isEmpty {
+        if spares(for: shard).isEmpty {
             return "too few connected nodes stay for \(map.wanted(shard).count) replicas; add a node in \(city)"
         }
-        return spares.contains { keepsCities(shard, from: from, to: $0) }
+        let apart = spares(for: shard, from: from)
+        if apart.isEmpty { return "a machine would have two of its replicas; add a machine in \(city)" }
+        return apart.contains { keepsCities(shard, from: from, to: $0) }
             ? "no other node has the disk and the memory for it; add a node in \(city)"
             : "it would be spread over fewer cities; add a node in \(city)"
     }
@@ -216,7 +223,8 @@ package struct Planner {
                     let after = fill + weight(shard)
                     let peak = max(after, source.fill - weight(shard))
                     guard after <= (1 - Self.moveGain) * source.fill, peak < best?.peak ?? .infinity,
-                        let target = spares(for: shard).first(where: { $0.id == node }), hasRoom(node, for: shard),
+                        let target = spares(for: shard, from: site.id).first(where: { $0.id == node }),
+                        hasRoom(node, for: shard),
                         neighbours(shard, from: site.id, to: target) <= neighbours(shard, from: site.id, to: site)
                     else { continue }
                     best = (peak, .move(shard, from: source.node, to: target.id))

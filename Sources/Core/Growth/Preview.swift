@@ -104,6 +104,7 @@ extension ClusterMap {
         switch edit {
         case .add(let nodes, let rebalance):
             for node in nodes { try next.add(node) }
+            if let conflict = next.topology.machineConflict { throw MapEditError("\(conflict): name another machine") }
             next.wantsRebalance = wantsRebalance || rebalance
         case .decommission(let nodes):
             for node in nodes { _ = try known(node) }
@@ -119,12 +120,9 @@ extension ClusterMap {
                 throw MapEditError("a node counts as dead after 1 second to 30 days, not after \(seconds) seconds")
             }
             next.deadAfterSeconds = seconds
-        case .readdress(var node):
-            let old = try known(node.id)
-            node.city = old.city
-            node.dataCentre = old.dataCentre
-            next.topology.nodes.removeAll { $0.id == node.id }
-            try next.add(node)
+        case .readdress(let nodes):
+            next.topology.nodes.removeAll { old in nodes.contains { $0.id == old.id } }
+            for node in nodes { try next.add(known(node.id).moved(to: node)) }
         }
         return next
     }
@@ -136,7 +134,7 @@ extension ClusterMap {
     }
 
     private mutating func add(_ node: TopologyNode) throws(MapEditError) {
-        let texts = [node.address, node.city, node.dataCentre]
+        let texts = [node.address, node.city, node.dataCentre, node.machineName]
         guard node.id != .zero, node.port != 0, texts.allSatisfy({ (1...253).contains($0.utf8.count) }) else {
             throw MapEditError("a node needs an id, an address, a port, a city and a data centre")
         }

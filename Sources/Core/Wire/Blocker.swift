@@ -2,15 +2,17 @@
 public struct Blocker: Codable, Hashable, Sendable {
     /// The most severe first. The raw value is in JSON, and in the label `reason` of `suanpan_shard_blocked`.
     public enum Kind: String, Codable, CaseIterable, Sendable {
-        case clockAheadOfLog, ordinalsUsedUp, rulesAwaited
-        case forked, rulesUnconfirmed
+        case clockAheadOfLog, ordinalsUsedUp, rulesAwaited, transfersAwaited, voterAwaited
+        case shardLost, forked, rulesUnconfirmed
         case timeoutsStopped, creditsDelayed, windowNotClosing, settlementRefused, daysUnsettled
         case runsMissing, runsBehind
         case ledgerTimeAhead, clockJumpIgnored
         case reservationsFull, ordinalsFull, windowsFull, participantsFull, permissionsFull, merchantsFull, blocksFull
 
         /// Whether the shard decides no payment at all.
-        public var stopsShard: Bool { [.clockAheadOfLog, .ordinalsUsedUp, .rulesAwaited].contains(self) }
+        public var stopsShard: Bool {
+            [.clockAheadOfLog, .ordinalsUsedUp, .rulesAwaited, .transfersAwaited, .voterAwaited].contains(self)
+        }
     }
 
     public var kind: Kind

@@ -46,6 +46,10 @@ public struct Hello: ClientMessage, Hashable {
     public var name: String
     /// The number of the sender's map; 0 = it has none, or is a client.
     public var mapNumber: UInt64
+    /// The epoch of the sender's map.
+    public var lineage = Lineage()
+    /// A random number of the sender's process. Only peers get it.
+    public var process: UInt64 = 0
     /// The digest of what is fixed in the sender's map. A node must send it to a peer. A client that has a topology
     /// file should send it.
     public var digest: TopologyDigest?
@@ -96,6 +100,8 @@ public struct Hello: ClientMessage, Hashable {
         // Another version may have other fields from here on, and must still learn why it is refused.
         guard !coder.isReading || versionError == nil else { return }
         try coder.field(&mapNumber)
+        if ClusterMap.epoch(of: mapNumber) > .zero { try coder.field(&lineage) }
+        if side == .peer { try coder.field(&process) }
         if var digest { try coder.field(&digest) }
     }
 

@@ -36,11 +36,11 @@ public struct Subscribe: ClientMessage, Hashable {
     /// The cursor: the first payment that the subscriber has not been notified of.
     public var next: Ordinal
     /// The epoch of the frame that had this cursor.
-    public var epoch: Epoch
+    public var epoch: EpochID
 
     public init(
         shard: ShardID, filter: FeedFilter = .results, participant: ParticipantID = .none, cluster: ClusterID,
-        next: Ordinal = Subscribe.now, epoch: Epoch = .zero
+        next: Ordinal = Subscribe.now, epoch: EpochID = .founding
     ) {
         self.shard = shard
         self.filter = filter

@@ -22,10 +22,30 @@ extension ClusterMap: WireStruct {
         try coder.list(&incarnations, countAs: UInt16.self, "incarnations", atMost: Limits.maximumNodeIDs)
         try coder.ids(&leaving, countAs: UInt16.self, "leaving nodes", atMost: Limits.maximumNodes)
         try coder.list(&forks, countAs: UInt16.self, "forks", atMost: Int(UInt16.max))
+        try coder.field(&backup)
         guard epoch > .zero else { return }
-        try coder.field(&recovery)
+        try coder.field(&lineage)
+        try coder.field(&restoredIn)
         try coder.list(&survivors, countAs: UInt16.self, "survivors", atMost: Limits.maximumNodes)
         try coder.list(&losses, countAs: UInt16.self, "losses", atMost: Int(UInt16.max))
+        try coder.ids(&transfersLostIn, countAs: UInt16.self, "lost transfers", atMost: Limits.maximumShards + 1)
+    }
+}
+
+extension EpochID: WireStruct {
+    public static let blank = EpochID.founding
+
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&number)
+        if number > .zero { try coder.field(&random) }
+    }
+}
+
+extension Lineage: WireStruct {
+    public static let blank = Lineage()
+
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.list(&epochs, countAs: UInt16.self, "epochs", atMost: Int(Epoch.last.rawValue))
     }
 }
 
@@ -47,6 +67,8 @@ extension ClusterMap.Loss: WireStruct {
         try coder.field(&kept)
         try coder.field(&certain)
         try coder.field(&certainAt)
+        try coder.field(&isDown, "shard that is down")
+        try coder.field(&givesUpPast, "given-up past")
     }
 }
 
@@ -158,8 +180,8 @@ public enum MapEdit: Hashable, Sendable {
     /// Starts a rebalance, or cancels it.
     case rebalance(Bool)
     case deadAfter(seconds: UInt32)
-    /// Gives a node another address or other ports. Its city and data centre stay.
-    case readdress(TopologyNode)
+    /// Gives nodes other addresses or ports, all at once, so that two may swap theirs. Sites and machines stay.
+    case readdress([TopologyNode])
 }
 
 /// A tag, then the values of the case.
@@ -178,26 +200,26 @@ extension MapEdit: WireValue {
         case .deadAfter(let seconds):
             writer.u8(7)
             writer.u32(seconds)
-        case .readdress(let node):
+        case .readdress(let nodes):
             writer.u8(8)
-            node.encode(into: &writer)
+            writer.u16(UInt16(nodes.count))
+            for node in nodes { node.encode(into: &writer) }
         }
     }
 
     public init(decoding reader: inout WireReader) throws(WireError) {
         let tag = try reader.u8()
         switch tag {
-        case 1, 2:
+        case 1, 2, 8:
             var nodes: [TopologyNode] = []
             try reader.list(&nodes, countAs: UInt16.self, "nodes", atMost: Limits.maximumNodes)
-            self = .add(nodes, rebalance: tag == 2)
+            self = tag == 8 ? .readdress(nodes) : .add(nodes, rebalance: tag == 2)
         case 3, 4:
             var nodes: [NodeID] = []
             try reader.ids(&nodes, countAs: UInt16.self, "nodes", atMost: Limits.maximumNodes)
             self = tag == 3 ? .decommission(nodes) : .keep(nodes)
         case 5, 6: self = .rebalance(tag == 5)
         case 7: self = .deadAfter(seconds: try reader.u32())
-        case 8: self = .readdress(try TopologyNode(decoding: &reader))
         default: throw .invalid(field: "map edit", value: UInt64(tag))
         }
     }

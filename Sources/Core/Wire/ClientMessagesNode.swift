@@ -19,6 +19,8 @@ public struct NodeRequest: Request, Hashable {
         case crash
         /// Begins a pass of the scrubber at full speed. The reply is the number of that pass: see `NodeStatus.Scrub`.
         case scrub
+        /// Tells where other nodes are now, while the map still has their old addresses: `[TopologyNode]` as JSON.
+        case addresses
     }
 
     public var subject: Subject

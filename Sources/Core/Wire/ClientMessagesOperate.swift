@@ -7,15 +7,23 @@ public enum Operation: Hashable, Sendable {
     /// Confirms the date to a leader whose clock is days ahead of its log. If its clock shows this day, the leader
     /// follows the clock. Repeat the command until the reply is `done`.
     case confirmDate(shard: ShardID, today: BusinessDay)
-    /// Lets a shard that waits for the directory after a disaster recovery pay by the rules that it has.
-    case payWithoutDirectory(shard: ShardID)
+    /// Ends a shard's wait after the disaster recovery of this epoch. Repeat the command until the reply is `done`.
+    case resumePayments(shard: ShardID, epoch: Epoch, ResumeReason)
 
     /// The group that the operation changes.
     public var shard: ShardID {
         switch self {
-        case .transferLeadership(let shard, _), .confirmDate(let shard, _), .payWithoutDirectory(let shard): shard
+        case .transferLeadership(let shard, _), .confirmDate(let shard, _), .resumePayments(let shard, _, _): shard
         }
     }
+}
+
+/// Why a recovered shard may take new payments again. The raw values are bits, and the log contains them.
+public enum ResumeReason: UInt8, Sendable {
+    /// The ledger has all deposits and withdrawals of the central bank again.
+    case transfersAreBack = 1
+    /// An operator accepts the risk. The shard waits neither for a second voter, nor for the directory.
+    case forced = 2
 }
 
 public struct OperateRequest: Request, Hashable {
@@ -79,9 +87,11 @@ extension Operation: WireValue {
             writer.u8(8)
             writer.id(shard)
             writer.id(today)
-        case .payWithoutDirectory(let shard):
+        case .resumePayments(let shard, let epoch, let reason):
             writer.u8(9)
             writer.id(shard)
+            writer.id(epoch)
+            writer.u8(reason.rawValue)
         }
     }
 
@@ -93,7 +103,12 @@ extension Operation: WireValue {
             let node: NodeID = try reader.id()
             self = .transferLeadership(shard: shard, to: node == .zero ? nil : node)
         case 8: self = .confirmDate(shard: try reader.id(), today: try reader.id())
-        case 9: self = .payWithoutDirectory(shard: try reader.id())
+        case 9:
+            let shard: ShardID = try reader.id()
+            let epoch: Epoch = try reader.id()
+            var reason = ResumeReason.transfersAreBack
+            try reader.field(&reason, "reason to resume")
+            self = .resumePayments(shard: shard, epoch: epoch, reason)
         default: throw .invalid(field: "operation", value: UInt64(tag))
         }
     }

@@ -6,6 +6,8 @@ import SuanpanClearingModel
 public enum WindowOperation: Hashable, Sendable {
     /// Opens this window. It must be the one after the open window.
     case cutOff(WindowID)
+    /// A cut-off that the difference after a loss needs. Only it may use the windows up to `Limits.windowsAfterLoss`.
+    case cutOffDifference(WindowID)
     /// The central bank has booked this window. It must be the one after the last settled window, and not open.
     ///
     /// `digest` names what was booked: it is a hash of the reports of all shards (docs/reference/entries.md, "Hashes").
@@ -24,6 +26,7 @@ extension WindowOperation: WireValue {
             case .cutOff(let window): (1, .zero, window, 0)
             case .settled(let window, let digest, let epoch): (2, epoch, window, digest)
             case .schedule(let seconds): (3, .zero, .zero, UInt64(seconds))
+            case .cutOffDifference(let window): (4, .zero, window, 0)
             }
         writer.u16(tag)
         writer.id(epoch)
@@ -40,6 +43,7 @@ extension WindowOperation: WireValue {
         case (1, .zero) where window > .zero && value == 0: self = .cutOff(window)
         case (2, _) where window > .zero: self = .settled(window, digest: value, epoch: epoch)
         case (3, .zero) where window == .zero && value <= 86_400: self = .schedule(seconds: UInt32(value))
+        case (4, .zero) where window > .zero && value == 0: self = .cutOffDifference(window)
         default: throw .invalid(field: "window operation", value: UInt64(tag))
         }
     }
@@ -57,7 +61,7 @@ public struct WindowRequest: Request, Hashable {
         switch operation {
         case nil: .anybody
         case .settled: .operatorsAndSettlementAgents
-        case .cutOff, .schedule: .operators
+        case .cutOff, .cutOffDifference, .schedule: .operators
         }
     }
     public func target(_ slots: SlotMap) -> RequestTarget { .leader(.directory) }
@@ -100,6 +104,17 @@ public struct WindowReply: ClientMessage, Hashable {
     /// The directory's epoch, and that of the last settlement. While they differ, the next settlement is a difference.
     public var epoch = Epoch.zero
     public var settledEpoch = Epoch.zero
+    /// `EpochID.random` of `epoch`. The ledger does not know it, so the node adds it.
+    public var epochRandom: UInt64 = 0
+
+    public var epochID: EpochID { EpochID(epoch, random: epochRandom) }
+
+    /// The same reply, with the id that its epoch has in this map.
+    public func named(by map: ClusterMap) -> WindowReply {
+        var reply = self
+        if map.epoch == epoch { reply.epochRandom = map.lineage.newest.random }
+        return reply
+    }
 
     public init(
         _ result: Result, windows: WindowState, digest: UInt64, scheduleSeconds: UInt32, cutOffAt: WallTime
@@ -123,6 +138,7 @@ public struct WindowReply: ClientMessage, Hashable {
         try coder.field(&cutOffAt)
         try coder.field(&epoch)
         try coder.field(&settledEpoch)
+        try coder.field(&epochRandom)
     }
 }
 

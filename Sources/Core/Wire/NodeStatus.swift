@@ -187,6 +187,20 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public init() {}
     }
 
+    /// What the node knows of the cluster's backup.
+    public struct Backup: Codable, Hashable, Sendable {
+        /// `HOST:DIRECTORY`.
+        public var place: String
+        /// A restore would lose what was decided in this time. `nil` = the backup is incomplete, or has not reported
+        /// since the node started.
+        @OrNull public var ageSeconds: Double?
+
+        public init(place: String, ageSeconds: Double?) {
+            self.place = place
+            self.ageSeconds = ageSeconds
+        }
+    }
+
     /// What became of the node's certificate files, which it reads again at SIGHUP.
     public struct Certificates: Codable, Hashable, Sendable {
         /// How often the node has read them again since it started, with or without success.
@@ -197,6 +211,29 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public init() {}
     }
 
+    /// A node that shows that the cluster is split.
+    public struct Split: Codable, Hashable, Sendable {
+        public enum Kind: String, Codable, CaseIterable, Sendable {
+            /// A recovery has given the node's disk up, and the node has not heard of that.
+            case givenUp
+            /// The node is in a sibling epoch.
+            case otherHistory
+            /// Two processes run as this node.
+            case twoMachines
+        }
+
+        public var kind: Kind
+        public var node: NodeID
+        /// The node's epoch.
+        public var epoch: String
+
+        public init(_ kind: Kind, node: NodeID, epoch: EpochID) {
+            self.kind = kind
+            self.node = node
+            self.epoch = epoch.description
+        }
+    }
+
     public var cluster: String
     public var node: UInt32
     public var incarnation: UInt32
@@ -204,6 +241,11 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public var ready = false
     /// The number of the map that the node uses; `nil` = not known.
     public var mapNumber: UInt64?
+    /// The epoch of that map, and the last incarnation that it has for each node; `nil` = not known.
+    public var lineage: Lineage?
+    public var incarnations: [Int: Incarnation]?
+    /// What the hellos of other nodes have shown in the last seconds; `nil` = not known.
+    public var splits: [Split]?
     /// The nodes to which this node has a connection.
     public var peers: [UInt32] = []
     public var damagedRecords: UInt64 = 0
@@ -220,6 +262,8 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public var speed: Speed?
     public var certificates: Certificates?
     public var scrub: Scrub?
+    /// `nil` = the node knows of none.
+    public var backup: Backup?
     /// The effects of injected faults; `nil` if the node takes none.
     public var faults: NodeFaultReport?
     public var shards: [Shard]

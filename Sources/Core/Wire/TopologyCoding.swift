@@ -62,6 +62,9 @@ extension TopologyNode: WireStruct {
         try coder.field(&address)
         try coder.field(&city)
         try coder.field(&dataCentre)
+        var name = machine ?? ""
+        try coder.field(&name)
+        machine = name.isEmpty ? nil : name
     }
 }
 

@@ -42,7 +42,9 @@ extension SupervisorClient {
     /// Waits until every group has a leader, including the directory, and every shard an open business day.
     package func awaitLeaders(timeout: Duration = .seconds(30)) async throws {
         try await awaitStatus("a leader and a business day for every shard", timeout) { status in
-            if status.leaderless.isEmpty { return status.dayReasons }
+            // A shard of which nothing is left never gets a leader.
+            let hasLostShard = status.blockers?.contains { $0.reason.kind == .shardLost } == true
+            if status.leaderless.isEmpty || hasLostShard { return status.dayReasons }
             let absent = status.nodes.filter { $0.state != .running }.map { "node \($0.id) is \($0.state.rawValue)" }
             return ["no leader for \(ShardList(status.leaderless.map(\.id)).named)"] + absent
         }

@@ -44,6 +44,7 @@ extension SecureConnection {
 
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard phase != .closed else { return }
+        hasRead = true
         var buffer = unwrapInboundIn(data)
         if heldBytes == 0 { handle(&buffer) }
         if phase != .closed, buffer.readableBytes > 0 {
@@ -84,7 +85,9 @@ extension SecureConnection {
     }
 
     package func channelReadComplete(context: ChannelHandlerContext) {
-        guard phase == .open else { return }
+        // NIO also calls this at the end of the stream, and then asserts that the channel is still open. The delegate
+        // might close it, so it hears only of reads that have brought bytes.
+        guard exchange(&hasRead, with: false), phase == .open else { return }
         delegate?.connectionReadComplete(self)
     }
 

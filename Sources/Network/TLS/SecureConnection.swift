@@ -89,6 +89,8 @@ package final class SecureConnection: ChannelInboundHandler {
     var deadline: Scheduled<Void>?
     /// True while the session delivers plaintext. Nobody may call the session then, so a `flush` waits.
     var receiving = false
+    /// Whether bytes have arrived since the last `channelReadComplete`.
+    var hasRead = false
     var pumping = false
     var flushWanted = false
     var closeNotifyLeft = false

@@ -11,7 +11,7 @@ extension Admin {
     package func confirm(date: BusinessDay) async throws {
         let client = try asOperator()
         defer { client.close() }
-        for shard in client.topology.placements.map(\.shard) {
+        for shard in try await [.directory] + querying({ try await client.livingShards() }) {
             // The reply is `done` once the shard's log has reached the date.
             let isDone = try await waitUntil(for: .seconds(30)) {
                 let reply = try await querying {

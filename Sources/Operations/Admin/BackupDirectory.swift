@@ -12,6 +12,20 @@ package final class BackupDirectory: BackupFiles {
 
     package init(_ path: String) { self.path = path }
 
+    /// `HOST:DIRECTORY`, as a `BackupReport` has it.
+    var place: String {
+        let resolved = realpath(path, nil)
+        defer { free(resolved) }
+        let host = withUnsafeTemporaryAllocation(of: CChar.self, capacity: 256) {
+            gethostname($0.baseAddress!, $0.count) == 0 ? String(cString: $0.baseAddress!) : ""
+        }
+        let text = "\(host):\(resolved.map { String(cString: $0) } ?? path)".utf8.filter { $0 >= 32 }
+        // A character that is cut becomes one of three bytes.
+        return String(decoding: text.prefix(BackupReport.maximumPlaceBytes - 2), as: UTF8.self)
+    }
+
+    var isReadOnly: Bool { access(path, W_OK) != 0 }
+
     /// Makes the directory, and removes the unfinished files that nobody has written for an hour.
     package func prepare() throws {
         try FileStore.makeDirectory(path, mode: 0o700)
@@ -66,6 +80,11 @@ package final class BackupDirectory: BackupFiles {
         throw .disk("cannot remove \(path)/\(name): \(Errno(rawValue: errno))")
     }
 
+    package func setAside(_ name: String) throws(BackupError) {
+        guard rename("\(path)/\(name)", "\(path)/\(name).damaged") != 0, errno != ENOENT else { return }
+        throw .disk("cannot rename \(path)/\(name): \(Errno(rawValue: errno))")
+    }
+
     private func change(_ name: String, _ body: () throws -> Void) throws(BackupError) {
         do {
             try body()
@@ -83,6 +102,8 @@ package final class BackupDirectory: BackupFiles {
             let file = FileDescriptor(rawValue: Glibc.open("\(path)/\(name)", flags | O_CLOEXEC, 0o600))
             guard file.rawValue >= 0 else { throw Errno(rawValue: errno) }
             return try file.closeAfter { try body(file) }
+        } catch Errno.ioError where flags == O_RDONLY {
+            throw .damaged(name)
         } catch {
             throw .disk("cannot \(action) \(path)/\(name): \(error)")
         }

@@ -2,6 +2,8 @@ import SuanpanBackup
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
+import SuanpanConfiguration
+import SuanpanFiles
 import SuanpanHTTP
 import SuanpanMeters
 import SuanpanWire
@@ -49,30 +51,44 @@ package final class BackupService: Sendable {
     ///
     /// - Parameter report: gets a line when the backup has become current, and for each new problem.
     package func run(report: (String) -> Void) async throws {
-        let known = try workspace.topology()
+        // On a machine of its own, the folder has only this file and some certificates.
+        guard FileStore.exists(workspace.topologyFile) else { throw Failure.noCluster(workspace: workspace.root) }
+        let known = try Failure.configuring { try TopologyFile.topology(path: workspace.topologyFile) }
         let files = BackupDirectory(target)
-        let probe = try NodeProbe(workspace, as: "backup")
+        let probe = try NodeProbe(workspace, as: "backup", of: known.cluster)
         try files.prepare()
         let follower = try BackupFollower(
             files, cluster: known.cluster, nodes: known.nodes, seed: .random(in: 0 ... .max), now: Clocks.monotonic())
-        for problem in follower.skipped { report("\(problem)") }
+        follower.place = files.place
         defer { follower.flush() }
         var (reported, refusal): (String?, String?)
-        typealias Answer = (call: BackupFollower.Call, reply: Result<BackupReply, Failure>)
+        // The address of the file may be right, as behind NAT, or that of the map. Each failure changes to the other.
+        var usesMap: [NodeID: Bool] = [:]
+        typealias Answer = (call: BackupFollower.Call, usedMap: Bool, reply: Result<BackupReply, Failure>)
         try await withThrowingTaskGroup(of: Answer?.self) { group in
             group.addTask { nil }
             while let event = try await group.next() {
                 try Task.checkCancellation()
-                if let (call, reply) = event {
+                if let (call, usedMap, reply) = event {
+                    if case .failure = reply { usesMap[call.node.id] = !usedMap }
                     if case .failure(let error) = reply, error.code == .nodeRefused { refusal = error.message }
                     follower.heard(call, try? reply.get())
                 } else {
-                    let problem = follower.problem.map { "the backup falls behind: \(refusal ?? $0.description)" }
+                    // The tick tries the disk anew.
+                    let earlier = follower.problem
+                    follower.tick()
+                    if case let lost = follower.takeLostFiles(), let first = lost.first {
+                        let more = lost.count > 1 ? " and \(lost.count - 1) more" : ""
+                        report("the backup is incomplete. It fetches again what is missing or damaged: \(first)\(more)")
+                        reported = nil
+                    }
+                    let problem = (earlier ?? follower.problem).map {
+                        "the backup falls behind: \(refusal ?? $0.description)"
+                    }
                     let state = problem ?? (follower.ends == nil ? nil : "the backup in \(target) is current")
                     if let state, state != reported { report(state) }
                     reported = state ?? reported
                     refusal = nil
-                    follower.tick()
                     group.addTask {
                         try await Task.sleep(for: .seconds(1))
                         return nil
@@ -82,7 +98,9 @@ package final class BackupService: Sendable {
                 let current = Status(lag: follower.lag(now: now), at: now, writtenBytes: follower.writtenBytes)
                 status.withLock { $0 = current }
                 for call in follower.calls(now: now) {
-                    group.addTask { (call, await probe.call(call.request, to: known.node(call.node.id) ?? call.node)) }
+                    let isMapped = usesMap[call.node.id] ?? false
+                    let node = isMapped ? call.node : known.node(call.node.id) ?? call.node
+                    group.addTask { (call, isMapped, await probe.call(call.request, to: node)) }
                 }
             }
         }

@@ -14,10 +14,11 @@ package struct NodeProbe: Sendable {
     private let certificates: Certificates
     private let holder: String
 
-    package init(_ workspace: Workspace, as holder: String = "operator") throws {
+    /// - Parameter cluster: `nil` = the one of the workspace.
+    package init(_ workspace: Workspace, as holder: String = "operator", of cluster: ClusterID? = nil) throws {
         certificates = workspace.certificates
         self.holder = holder
-        cluster = try workspace.topology().cluster
+        self.cluster = try cluster ?? workspace.topology().cluster
         credentials = try Access.identity(holder, workspace).credentials
     }
 

@@ -31,7 +31,7 @@ extension SuanpanClient {
         try await read(events(of: participant, filter: filter), from: shards) { batch in
             if let batch, ends[batch.shard] == nil {
                 ends[batch.shard] = batch.cursor[batch.shard]
-                cursor.set(batch.shard, to: cursor[batch.shard], in: batch.cursor.epoch(of: batch.shard))
+                cursor.set(batch.shard, to: cursor[batch.shard], in: batch.cursor.epochID(of: batch.shard))
             }
             return shards.allSatisfy { ends[$0] != nil }
         }

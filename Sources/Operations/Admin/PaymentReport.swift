@@ -48,7 +48,7 @@ package struct PaymentReport: Sendable {
         case .decided(let decision) where (decision.outcome ?? .reserved) == .reserved: ExitStatus.unknown
         case .decided(let decision) where isRepeated && decision.outcome == .dayNotOpen: ExitStatus.unknown
         case .decided(let decision): decision.outcome?.isAccepted == true ? ExitStatus.ok : ExitStatus.failed
-        case .unknown, .expired: ExitStatus.unknown
+        case .unknown, .expired, .refused(.unavailableForGood): ExitStatus.unknown
         case .refused: isRepeated ? ExitStatus.unknown : ExitStatus.failed
         case .conflict: ExitStatus.failed
         }
@@ -62,6 +62,7 @@ package struct PaymentReport: Sendable {
         case .decided(let decision): decision.text
         case .conflict(let decision):
             "refused: the first payment with this id was different (AM05); its outcome: \(decision.text)"
+        case .refused(.unavailableForGood): "unknown: \(RefusalCode.unavailableForGood.reason)"
         case .refused(let code): "\(isRepeated ? "unknown" : "not decided"): \(reason(code))"
         case .unknown: "unknown: no reply in time"
         case .expired: "expired: the cluster no longer keeps the payments of this day"
@@ -82,6 +83,7 @@ package struct PaymentReport: Sendable {
         case .conflict:
             "to send the first payment again, repeat its --creditor, --amount, --currency and --kind, and also "
                 + "--agreement, --authorise or --authorise-creditor if it had one of them"
+        case .refused(.unavailableForGood): "if this id was sent before the loss, it may have been accepted"
         case .refused:
             isRepeated ? "an earlier try may have been accepted: \(doNotPay)" : "the payment was not made"
         case .unknown: "it may have been accepted: \(lookUp)"

@@ -17,8 +17,12 @@ package struct Recoverer: Sendable {
     package var isForced = false
     /// The directory of a backup. A lost shard is restored from it if the nodes have less of the shard's log.
     package var backup: String?
+    /// Whether it goes on without `backup` although the cluster knows of one.
+    package var skipsBackup = false
     /// Whether all disks must be empty, or from an interrupted restore.
     package var needsEmptyDisks = false
+    /// Whether this is `backup rehearse`, which writes nothing to the backup, and has no central bank.
+    package var isRehearsal = false
     package var progress: @Sendable (String) -> Void = { _ in }
     /// How long the nodes may take after the confirmation, and after each restored shard.
     package var timeout = Duration.seconds(120)
@@ -33,7 +37,7 @@ package struct Recoverer: Sendable {
         let state = try workspace.state()
         let files = backup.map(BackupDirectory.init)
         if let backup { progress("verifying the backup in \(backup)") }
-        let verified = try files.map { try VerifiedBackup($0, cluster: known.cluster) }
+        let verified = try files.map { try verify($0, cluster: known.cluster) }
         var epoch = Epoch.zero
         // On this machine, a node is lost if it is stopped and its data is gone.
         let running = try admin.processes?.runningNodes()
@@ -43,11 +47,21 @@ package struct Recoverer: Sendable {
             // New machines may have other addresses.
             var content = backup.content
             content.map.topology.nodes = content.map.topology.nodes.map { known.node($0.id) ?? $0 }
+            content.isReadOnly = files?.isReadOnly == true
             return content
         }
+        if let conflict = saved?.map.topology.machineConflict {
+            throw Failure.configuration("in the backup's map, \(conflict): correct that in \(workspace.topologyFile)")
+        }
+        // Without its books, the central bank learns of the epoch from the next settlement.
+        let books = try workspace.hasCentralBankFiles() ? workspace.centralBank() : nil
         var recovery = DisasterRecovery(
             nodes: known.nodes, lost: running == nil ? lost : gone, backup: saved, isForced: isForced,
-            recorded: try workspace.centralBank().epoch, number: .random(in: 1 ... .max), now: Clocks.monotonic())
+            recorded: books?.epoch ?? ClusterMap.epoch(of: state.mapNumber),
+            number: .random(in: 1 ... .max), now: Clocks.monotonic())
+        // Without the books, nobody knows what was paid out.
+        recovery.hasCentralBank = books?.transfers.isEmpty != true
+        recovery.earlier = state.recoveries ?? RecoveryRecord()
         var deadline: ContinuousClock.Instant?
         while true {
             try Task.checkCancellation()
@@ -73,15 +87,13 @@ package struct Recoverer: Sendable {
                 if needsEmptyDisks, let living = plan.map.survivors.first(where: { $0.since <= led }) {
                     throw isLiving(living.replica.node)
                 }
-                await warn(of: plan)
+                warnOfAge(of: plan)
+                warnOfLostWindows(in: plan)
+                try await askForBackup(before: plan)
                 try await confirm(plan)
                 epoch = plan.map.epoch
-                try files?.save(plan.map)
-                try await workspace.atCentralBank { $0.record(plan.map.epoch) }
-                // Two of these disks could be a quorum until they hear of the epoch. So they must not even start.
-                try workspace.update { state in
-                    for disk in plan.lostDisks { state.update(disk.node) { $0.lostIncarnation = disk.incarnation } }
-                }
+                try record(plan, in: files, after: recovery.earlier)
+                if books != nil { try await workspace.atCentralBank { $0.record(plan.map.epoch) } }
                 recovery.confirm()
                 deadline = .now + timeout
             case .restore(let source, let node):
@@ -102,29 +114,101 @@ package struct Recoverer: Sendable {
                 recovery.restored()
                 deadline = .now + timeout
             case .done(nil) where needsEmptyDisks: throw isLiving(nil)
-            case .done(let plan): return plan
+            case .done(let plan):
+                if plan != nil, !isRehearsal { await returnLostTransfers() }
+                return plan
             case .refused(let refusal):
                 throw Failure(.recoveryRefused, text(of: refusal, stopped: withData))
             }
         }
     }
 
-    /// Says what the plan's table does not show.
-    private func warn(of plan: DisasterRecovery.Plan) async {
-        let nodes = (try? await admin.reports()) ?? []
-        for source in plan.sources where !source.needsBackup {
-            let node = nodes.first { $0.node == source.node.rawValue }
-            let lacksRuns = node?.shards.first { $0.id == source.shard.rawValue }?.missingRunRecords != nil
-            guard lacksRuns || node?.missingEntries.contains(where: { $0.shard == source.shard.rawValue }) == true
-            else { continue }
-            progress(
-                "node \(source.node) lacks older payments of \([source.shard].named), so their ids stay unavailable. "
-                    + "To go on from a backup instead, move its data away")
+    /// Records the plan's epoch before any node hears of it, so that a repeated command takes the disks of this one.
+    private func record(_ plan: DisasterRecovery.Plan, in files: BackupDirectory?, after earlier: RecoveryRecord) throws
+    {
+        try workspace.update { state throws(Failure) in
+            guard state.recoveries ?? RecoveryRecord() == earlier else {
+                throw Failure(.recoveryRefused, text(of: .overtaken, stopped: []))
+            }
+            var isInBackup = false
+            if let files, !isRehearsal {
+                isInBackup = (try? files.save(plan.map)) != nil
+                if !isInBackup {
+                    progress("the backup is read-only: if this is interrupted, repeat it from the same workspace")
+                }
+            }
+            state.recoveries = earlier
+            state.recoveries?.begin(plan.map.lineage, isInBackup: isInBackup)
+            // Two of these disks could be a quorum until they hear of the epoch. So they must not even start.
+            for disk in plan.lostDisks { state.update(disk.node) { $0.lostIncarnation = disk.incarnation } }
         }
+    }
+
+    /// The last step of a recovery. If it fails, the shards are recovered nevertheless, and wait.
+    package func returnLostTransfers() async {
+        do {
+            try await admin.returnLostTransfers()
+        } catch {
+            progress(
+                "the lost deposits and withdrawals are not back: \(error). New payments wait until 'cluster "
+                    + "resume-payments' succeeds, in the workspace that has the central bank's books")
+        }
+    }
+
+    /// Warns if money has moved for payments that the plan loses.
+    private func warnOfLostWindows(in plan: DisasterRecovery.Plan) {
+        // Every cut-off and every settlement gives each group an entry.
+        guard let end = plan.sources.map(\.end.ledgerTime).filter({ $0 > .zero }).min() else { return }
+        guard let books = try? workspace.centralBank() else {
+            return progress("without the central bank's books, nobody has checked whether settled windows are lost")
+        }
+        guard let first = books.bookings.first(where: { $0.time > end })?.window else { return }
+        let windows = first == books.lastWindow ? "window \(first)" : "the windows \(first) to \(books.lastWindow)"
+        progress(
+            "the central bank has booked at least \(windows) after the end of what is kept. 'suanpan settle' will take "
+                + "back the money of all lost payments, so look for a newer backup first")
+    }
+
+    /// A recovery takes what is left of a damaged backup. A rehearsal must fail with one.
+    private func verify(_ files: BackupDirectory, cluster: ClusterID) throws -> VerifiedBackup {
+        if isRehearsal { return try VerifiedBackup(files, cluster: cluster) }
+        let backup = try VerifiedBackup(salvaging: files, cluster: cluster)
+        if !backup.problems.isEmpty { progress("the backup is damaged, so only its intact parts are used") }
+        for problem in backup.problems.prefix(10) { progress("\(problem)") }
+        return backup
+    }
+
+    private func warnOfAge(of plan: DisasterRecovery.Plan) {
         let oldest = plan.sources.map(\.end.ledgerTime).filter { $0 > .zero }.min()
-        guard let oldest, oldest.rawValue + Limits.longestOutage < Clocks.wall().rawValue else { return }
+        guard !isRehearsal, let oldest, oldest.rawValue + Limits.longestOutage < Clocks.wall().rawValue else { return }
         progress(
             "the logs are days old: while this runs, confirm the date with 'suanpan window calendar confirm'")
+    }
+
+    /// Refuses to lose payments that the cluster's backup may have.
+    private func askForBackup(before plan: DisasterRecovery.Plan) async throws(Failure) {
+        // A node that was away may have a map from before the backup began.
+        let known = (try? await admin.reports())?.backup?.place ?? plan.map.backup
+        guard let place = known.isEmpty ? backup.map({ BackupDirectory($0).place }) : known, !skipsBackup else {
+            return
+        }
+        // A shard with a leader takes nothing from a backup.
+        guard !isForced else {
+            throw Failure(
+                .recoveryRefused,
+                "the backup in \(place) may have payments that old images lack. To keep them, move the data of all "
+                    + "nodes away, and run 'suanpan cluster restore DIR'. To keep what the nodes have, give "
+                    + "--without-backup. Nothing was changed")
+        }
+        guard let backup else {
+            throw Failure(
+                .recoveryRefused,
+                "the cluster has a backup in \(place), which may have payments that the nodes lack. Add --backup DIR, "
+                    + "or --without-backup if it is gone for ever. Nothing was changed")
+        }
+        if BackupDirectory(backup).place != place {
+            progress("the backup was last written to \(place): make sure that \(backup) has its newest files")
+        }
     }
 
     private func isLiving(_ node: NodeID?) -> Failure {
@@ -156,13 +240,21 @@ package struct Recoverer: Sendable {
                 + "paused node, 'suanpan cluster restart \(nodes[0])' starts it again"
         case .running(let node): reason = "node \(node) is not lost, it runs with its data: leave out --lost \(node)"
         case .givenUp(let node):
-            reason = "node \(node) runs on a disk that the cluster has given up: stop it, and move its data away"
+            reason =
+                "node \(node) runs on a disk that other nodes have given up: stop it, and move its data to a safe place. "
+                + "But if those nodes are left from a rehearsal, do that with them instead"
+        case .otherHistory(let node, let epoch):
+            reason =
+                "node \(node) is in epoch \(epoch), which is another history than that of "
+                + (backup == nil ? "this workspace or of other nodes" : "the backup")
+                + ". If its disk is left from a rehearsal, move its data to a safe place, and start it again. If it is "
+                + "the real one, see 'The cluster is split' in docs/operating/disasters.md"
         case .nothingLeft(let shard):
             reason =
                 (shard.isDirectory ? "the directory" : "shard \(shard)")
                 + ": no node has a usable replica. Bring one of its disks back, or add --backup"
         case .noPlace(let shard, let nodes):
-            reason = "only the backup has \([shard].named): start one of \(nodes.named) on an empty disk"
+            reason = "no node has \([shard].named): start one of \(nodes.named) on an empty disk"
         case .otherFounding(let node):
             reason = "node \(node) belongs to another founding than the other nodes, or than the backup"
         case .exhausted: reason = "the cluster was recovered too often: continue in a new one"

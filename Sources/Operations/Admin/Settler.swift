@@ -37,7 +37,7 @@ package struct Settler: Sendable {
         let id = try await Access.settlementAgent(of: reader.allParticipants(), in: workspace)
         let client = try admin.asParticipant(id)
         defer { client.close() }
-        var agent = SettlementAgent(cluster: client.topology.cluster, shards: client.topology.shardCount)
+        var agent = SettlementAgent(client.topology)
         var deadline = ContinuousClock.now + timeout
         var hasComparedBooks = false
         var shown = CentralBank.Difference?.none
@@ -106,6 +106,37 @@ package struct Settler: Sendable {
         }
     }
 
+    /// Gives these shards back the deposits and withdrawals that they have lost, and so ends their wait for them. It
+    /// settles nothing.
+    func repair(_ shards: [ShardID]) async throws {
+        let reader = try admin.asRegulator()
+        defer { reader.close() }
+        let id = try await Access.settlementAgent(of: reader.allParticipants(), in: workspace)
+        let client = try admin.asParticipant(id)
+        defer { client.close() }
+        var agent = SettlementAgent(client.topology)
+        agent.urgent = shards
+        // A repair may take long. So the timeout runs only from an obstacle until the next shard is done.
+        var deadline: ContinuousClock.Instant?
+        while agent.step == .windows(nil) || agent.unrepaired.contains(where: shards.contains) {
+            try Task.checkCancellation()
+            let left = agent.unrepaired.count
+            let mayWait = deadline.map { .now < $0 } ?? true
+            do {
+                let progress = try await step(&agent, as: id, client, reader)
+                if case .idle = progress { return }
+                if agent.unrepaired.count < left { deadline = nil }
+                guard case .waiting(let window, let obstacle) = progress else { continue }
+                guard mayWait else { throw await failure(of: window, obstacle, reader) }
+                if case .transfer = obstacle { try await Task.sleep(for: .milliseconds(500)) }
+            } catch let error as ClientError where error.isTransient && mayWait {
+                agent.receivedNothing()
+            }
+            deadline = deadline ?? .now + timeout
+            try await Task.sleep(for: .milliseconds(20))
+        }
+    }
+
     private func request(toConfirm difference: CentralBank.Difference) -> String {
         """
         the difference after the loss is not booked, and no window is settled before it. To book it:
@@ -156,7 +187,7 @@ package struct Settler: Sendable {
                 .notSettled,
                 "the ledger does not take the deposits and withdrawals of participant \(participant) again "
                     + "(\(reason)). If the participant or the settlement agent was lost too, add it again. "
-                    + "Then run 'suanpan settle'")
+                    + "Then repeat the command")
         }
     }
 
@@ -166,10 +197,14 @@ package struct Settler: Sendable {
         _ agent: inout SettlementAgent, as id: ParticipantID, _ client: SuanpanClient, _ reader: SuanpanClient
     ) async throws -> SettlementAgent.Progress {
         switch agent.step {
-        case .windows(.cutOff(let window)):
+        case .windows(.cutOffDifference(let window)):
             let office = try admin.asOperator()
             defer { office.close() }
-            return try await agent.received(office.windows(.cutOff(window)))
+            return try await agent.received(office.windows(.cutOffDifference(window)))
+        case .resume(let request):
+            let office = try admin.asOperator()
+            defer { office.close() }
+            return try await agent.received(office.send(request))
         case .visit(let window):
             if admin.processes?.isCentralBankDown == true { return .waiting(window, .centralBank) }
             let old = agent
@@ -198,6 +233,7 @@ package struct Settler: Sendable {
             do {
                 return try await agent.received(reader.send(request))
             } catch let error as ClientError where error.isTransient {
+                agent.receivedNothing()
                 return .waiting(request.window, .notClosed(SettlementError.Wait(shard: request.shard, waitsFor: nil)))
             } catch let error as SettlementError {
                 throw noted(error, request.window)
@@ -254,7 +290,8 @@ package struct Settler: Sendable {
         if parts.isEmpty { note("window \(settlement.window): no money moves, so there is no file") }
         for part in parts {
             // `settlement.csv` becomes `settlement-7.csv`, and `settlement.xml` becomes `settlement-7-CNY.xml`.
-            let mark = booking.difference == nil ? "" : "-difference"
+            let epoch = booking.repeatedIn.map { "-epoch-\($0)" } ?? ""
+            let mark = epoch + (booking.difference == nil ? "" : "-difference")
             let path = "\(file.dropLast(4))-\(settlement.window)\(mark)\(part.name)\(ending)"
             try FileStore.replace(path, with: part.text)
             note("written: \(path)")
@@ -269,7 +306,8 @@ extension SuanpanClient {
     ) async throws -> [(currency: CurrencyCode, text: String)] {
         let agents = AgentDirectory(try await profiles())
         return try settlement.messages(
-            agent: agent, time: booking.time, (topology.cluster, topology.calendar), agents)
+            agent: agent, time: booking.time, (topology.cluster, topology.calendar), agents,
+            repeatedIn: booking.repeatedIn)
     }
 }
 

@@ -58,9 +58,8 @@ extension SuanpanClient {
         let before = try await windows()
         let window = before.open
         let waiting = before.open.rawValue - before.settled.rawValue - 1
-        // After a loss the directory takes some more cut-offs, but the difference needs them.
-        let reply = waiting + 1 < Limits.unsettledWindows ? try await windows(.cutOff(window.next)) : nil
-        guard let reply, reply.result != .backlog else {
+        let reply = try await windows(.cutOff(window.next))
+        guard reply.result != .backlog else {
             throw Failure(
                 .notSettled,
                 "window \(window) stays open, because \(waiting) windows are not settled yet: "

@@ -36,6 +36,7 @@ extension Workspace {
         var state = ClusterState(
             cluster: cluster.description, nodes: topology.nodes.map { .init($0) }, allowFaults: false, participants: 0)
         state.seeds = seeds
+        if hasCluster { state.recoveries = try self.state().recoveries }
         state.mapNumber = map.number
         try FileStore.replace(stateFile, with: JSON.text(state), mode: 0o600)
         try FileStore.replace(topologyFile, with: TopologyFile.text(topology))

@@ -62,6 +62,8 @@ package struct ClusterState: Codable, Hashable, Sendable {
     /// The nodes of the cluster map with the number `mapNumber`.
     package var nodes: [Node]
     package var mapNumber: UInt64 = 1
+    /// `nil` = no recovery or restore was run from this workspace.
+    package var recoveries: RecoveryRecord?
     /// The nodes that have left the map. Their folders stay.
     package var dropped: [NodeID] = []
     /// The last `cluster add-node` that was interrupted.
@@ -133,6 +135,11 @@ package struct Seed: Codable, Hashable, Sendable, CustomStringConvertible {
         if host.isEmpty { return nil }
     }
 
+    package init(_ node: TopologyNode) {
+        host = node.address
+        port = node.port
+    }
+
     package var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 }
 
@@ -140,16 +147,20 @@ package struct Seed: Codable, Hashable, Sendable, CustomStringConvertible {
 package struct NewNode: Codable, Hashable, Sendable {
     package var city: String?
     package var dataCentre: String?
+    /// `nil` = the machine of the nodes that have the same address, or else its own.
+    package var machine: String?
     package var id: NodeID?
     /// The address of a node that somebody else starts. `nil` = the supervisor starts it on this machine.
     package var address: String?
     package var port: UInt16?
 
     package init(
-        city: String? = nil, dataCentre: String? = nil, id: NodeID? = nil, address: String? = nil, port: UInt16? = nil
+        city: String? = nil, dataCentre: String? = nil, machine: String? = nil, id: NodeID? = nil,
+        address: String? = nil, port: UInt16? = nil
     ) {
         self.city = city
         self.dataCentre = dataCentre
+        self.machine = machine
         self.id = id
         self.address = address
         self.port = port

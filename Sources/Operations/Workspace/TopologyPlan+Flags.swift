@@ -7,11 +7,14 @@ extension TopologyPlan {
     /// --sites 3x2`. Nodes with consecutive numbers are in the same data centre.
     ///
     /// - Parameter sites: the number of cities, and the number of data centres in each city. With `nil`, one city for
-    ///   each node, but at most three. From six nodes on, each city then has two data centres.
+    ///   each machine, but at most three. From six machines on, each city then has two data centres.
     package init(
-        nodes: Int, shards: Int, replicas: Int, sites: String? = nil, retainedDays: Int = Limits.usualRetainedDays
+        nodes: Int, shards: Int, replicas: Int, sites: String? = nil, retainedDays: Int = Limits.usualRetainedDays,
+        nodesPerMachine: Int = 1
     ) throws(Failure) {
-        var grid = SiteGrid(nodes: nodes)
+        try require("--nodes-per-machine", nodesPerMachine, in: 1...Limits.maximumNodes)
+        let machines = nodes / nodesPerMachine
+        var grid = SiteGrid(nodes: machines)
         if let sites {
             guard let wanted = SiteGrid(sites) else { throw Failure.usage("--sites '\(sites)': \(SiteGrid.form)") }
             grid = wanted
@@ -31,8 +34,15 @@ extension TopologyPlan {
             throw Failure.usage(
                 "--replicas \(replicas) do not fit on --nodes \(nodes): add nodes or choose fewer replicas")
         }
-        let planned = grid.places(nodes: nodes).enumerated().map { index, place in
-            PlannedNode(id: NodeID(UInt32(index + 1)), city: place.city, dataCentre: place.dataCentre)
+        if case let needed = max(replicas, grid.count), machines < needed || nodes % nodesPerMachine != 0 {
+            throw Failure.usage(
+                "--nodes \(nodes) counts the nodes of all machines, and each replica and data centre needs a machine: "
+                    + "give a multiple of \(nodesPerMachine), at least \(needed * nodesPerMachine)")
+        }
+        let names = SiteGrid.machines(nodes: nodes, perMachine: nodesPerMachine)
+        let planned = grid.places(nodes: nodes, perMachine: nodesPerMachine).enumerated().map { index, place in
+            PlannedNode(
+                id: NodeID(UInt32(index + 1)), city: place.city, dataCentre: place.dataCentre, machine: names[index])
         }
         self.init(shards: shards, replicas: replicas, nodes: planned)
         self.retainedDays = retainedDays

@@ -16,11 +16,22 @@ extension Workspace {
         var books = CentralBank()
     }
 
+    /// The books stay in the workspace that has created the cluster. One of `cluster connect` has them only if they
+    /// were moved there.
+    package func hasCentralBankFiles() throws(Failure) -> Bool {
+        try state().seeds == nil || FileStore.read(centralBankRevisionFile)?.isEmpty == false
+    }
+
     /// New books if no money has moved yet. Throws an error if the file is lost, older, or of another cluster.
     package func centralBank() throws(Failure) -> CentralBank { try stored().books }
 
     private func stored() throws(Failure) -> Stored {
         let state = try state()
+        guard try hasCentralBankFiles() else {
+            throw .configuration(
+                "a workspace of 'cluster connect' lacks the central bank's books: use the one in which the cluster was "
+                    + "created, or move central-bank.json and central-bank.revision from there to \(root)")
+        }
         // The books are written first, so they are read last.
         guard let expected = FileStore.read(centralBankRevisionFile).flatMap({ Int($0.dropLast()) }) else {
             throw .configuration("\(centralBankRevisionFile) is lost or damaged: restore it with the newest books")

@@ -11,8 +11,16 @@ extension Workspace {
         try update { state throws(Failure) in
             guard map.number > state.mapNumber, map.topology.cluster.description == state.cluster else { return }
             var topology = try topology()
-            // The user may have written other addresses: for NAT, or for the next start.
-            topology.nodes = map.topology.nodes.map { state.seeds == nil ? topology.node($0.id) ?? $0 : $0 }
+            topology.nodes = map.topology.nodes.map { mapped in
+                guard let own = topology.node(mapped.id) else { return mapped }
+                func isAsBefore(_ node: TopologyNode) -> Bool {
+                    state.node(node.id)?.listeners == ClusterState.Node(node).listeners
+                }
+                // The file may have other addresses than the last map: for NAT, for the next start, or from a
+                // `cluster readdress` that is not finished.
+                guard state.seeds == nil else { return isAsBefore(mapped) ? mapped.moved(to: own) : mapped }
+                return isAsBefore(own) ? own.moved(to: mapped) : own
+            }
             topology.placements = map.topology.placements
             topology = topology.withUsedDistances
             try FileStore.replace(topologyFile, with: TopologyFile.text(topology))
@@ -26,9 +34,30 @@ extension Workspace {
             state.mapNumber = map.number
         }
     }
+
+    /// Writes new addresses into `topology.yaml`, the seeds and the copies of `node.yaml`, before the map has them.
+    package func readdress(_ moved: [TopologyNode]) throws(Failure) {
+        try update { state throws(Failure) in
+            let topology = try topology().moving(moved)
+            try FileStore.replace(topologyFile, with: TopologyFile.text(topology))
+            if let seeds = state.seeds { state.seeds = seeds + moved.map(Seed.init).filter { !seeds.contains($0) } }
+            for node in moved {
+                guard let old = FileStore.read(nodeFile(node.id)) else { continue }
+                let new = NodeFile.readdress(old, to: node, metrics: topology.metricsAddress(of: node))
+                try FileStore.replace(nodeFile(node.id), with: new)
+            }
+        }
+    }
 }
 
 extension ClusterTopology {
+    /// With the addresses and ports of these nodes.
+    package func moving(_ moved: [TopologyNode]) -> ClusterTopology {
+        var topology = self
+        topology.nodes = nodes.map { node in moved.first { $0.id == node.id }.map(node.moved) ?? node }
+        return topology
+    }
+
     /// Without the latencies of cities that have no node any more. A topology file must not name those.
     package var withUsedDistances: ClusterTopology {
         var topology = self

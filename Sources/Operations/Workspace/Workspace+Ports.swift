@@ -80,13 +80,22 @@ extension Workspace {
 
     /// Nodes with new addresses would not find each other, to agree on a new map. So it goes into their files.
     private func readdressMaps(_ topology: ClusterTopology) throws(Failure) {
-        let stored = try storedMaps()
-        guard let newest = stored.first?.map else { return }
+        // Each disk stays in its epoch. It may be given up, or of another history.
+        for stored in Dictionary(grouping: try storedMaps(), by: \.map.lineage).values {
+            try readdress(stored, topology)
+        }
+    }
+
+    private func readdress(_ stored: [(path: String, map: ClusterMap)], _ topology: ClusterTopology) throws(Failure) {
+        let newest = stored[0].map
         var map = newest
         map.topology.nodes = map.topology.nodes.map { topology.node($0.id) ?? $0 }
         map.topology.distances = topology.distances
         // If this was interrupted, the nodes with the new map dial the others, and pass it on.
         guard map != newest else { return }
+        if let conflict = map.topology.machineConflict {
+            throw .configuration("with \(topologyFile), \(conflict): undo that change")
+        }
         guard try state().founding == .done else {
             throw .configuration(
                 "the founding of the cluster was interrupted: start it once with its old addresses, or remove it with "

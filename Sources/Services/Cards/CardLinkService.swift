@@ -171,6 +171,8 @@ package final class CardLinkService: Sendable {
     }
 
     private func follow() async throws {
+        // An error here cancels only the other children of the group. The loop in its body must end too.
+        defer { wakes.continuation.finish() }
         let saved = try await disk.run { try $0.file.cursor() }
         var cursor = saved ?? .start(of: client.topology)
         var savedAt = ContinuousClock.now
@@ -184,8 +186,8 @@ package final class CardLinkService: Sendable {
                     if batch.mayHaveGaps, saved != nil || cursor[batch.shard] != .zero {
                         try await openGap("shard \(batch.shard) no longer keeps the payments after the cursor")
                     }
-                    let old = cursor.epoch(of: batch.shard)
-                    if batch.cursor.epoch(of: batch.shard) != old {
+                    let old = cursor.epochID(of: batch.shard)
+                    if batch.cursor.epochID(of: batch.shard) != old {
                         put(try await losses(of: batch.shard, since: old), cursor: batch.cursor)
                     }
                     cursor = batch.cursor
@@ -204,7 +206,7 @@ package final class CardLinkService: Sendable {
     }
 
     /// The link also learns outcomes from queries, which its cursor does not cover. So it asks for all recent rows.
-    private func losses(of shard: ShardID, since old: Epoch) async throws -> [CardLink.Input] {
+    private func losses(of shard: ShardID, since old: EpochID) async throws -> [CardLink.Input] {
         let time = try await client.fork(of: shard, from: old).time.milliseconds
         // A row is older than its outcome, and has the time of another clock.
         let since = WallTime(milliseconds: time - min(time, 600_000))

@@ -111,6 +111,8 @@ final class FXProvider: Sendable {
     }
 
     private func follow(_ participant: ParticipantID) async throws {
+        // An error here cancels only the other children of the group. The loop in its body must end too.
+        defer { arrivals.continuation.finish() }
         guard let client = gateway.members[participant]?.client else { throw CancellationError() }
         let stored = try await worker.run { try $0.cursor(of: participant) }.flatMap(FeedCursor.init)
         let start = stored ?? .start(of: client.topology)
@@ -143,7 +145,7 @@ final class FXProvider: Sendable {
         let own = try client(participant)
         let now = Clocks.wall()
         let topology = own.topology
-        let shards = own.clearingShards
+        let shards = try await own.livingShards()
         var cursors = try await worker.run { [currencies] file in
             try currencies.keys.reduce(into: [ParticipantID: FeedCursor]()) {
                 $0[$1] = try file.cursor(of: $1).flatMap(FeedCursor.init) ?? .start(of: topology)
@@ -156,8 +158,8 @@ final class FXProvider: Sendable {
             let newest = cursors.values.map { $0.epoch(of: shard) }.max() ?? .zero
             let present = try await own.report(of: shard, window: .zero).epoch
             for (id, cursor) in cursors where cursor.epoch(of: shard) < present {
-                let old = cursor.epoch(of: shard)
-                let key = [shard.rawValue, old.rawValue]
+                let old = cursor.epochID(of: shard)
+                let key = [shard.rawValue, old.number.rawValue]
                 if asked[key] == nil { asked[key] = try await own.fork(of: shard, from: old) }
                 cursors[id]?.enter(asked[key]!)
             }
@@ -167,6 +169,7 @@ final class FXProvider: Sendable {
         let day = topology.calendar.day(at: lost.map(\.time).min() ?? now).before(2)
         var refunded: [TransactionID] = []
         for refund in try await worker.run({ try $0.refunds(since: day) }) where !lost.isEmpty {
+            guard shards.contains(topology.slots.route(refund.id)) else { continue }
             let party = currencies[refund.id.debtor] == nil ? refund.original.debtor : refund.id.debtor
             if try await client(party, participant).hasLost(refund.id) { refunded.append(refund.original) }
         }

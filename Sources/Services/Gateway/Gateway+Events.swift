@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanGatewayModel
 import SuanpanGatewayStore
 import SuanpanHTTP
@@ -98,14 +99,19 @@ extension Gateway {
         }
         let client = try call.member(participant).client
         let agents = format == "json" ? nil : try await agentCache.agents(of: self)
+        let forks: Inbox.Forks = { shard, epoch in
+            do { return try await client.fork(of: shard, from: epoch) } catch ClientError.misconfigured(let why) {
+                throw Problem(parameter: "after", why)
+            }
+        }
         // A poll waits without a turn.
         if last == nil, wait > .zero {
-            _ = try await inbox.page(of: participant, after: cursor, limit: 1, wait: wait, forks: client.fork)
+            _ = try await inbox.page(of: participant, after: cursor, limit: 1, wait: wait, forks: forks)
         }
         return try await eventPages.run(for: call.holder) {
             let (events, next) =
                 if let last { try await self.events(of: participant, last: last, agents) } else {
-                    try await self.events(of: participant, after: cursor, forks: client.fork, agents)
+                    try await self.events(of: participant, after: cursor, forks: forks, agents)
                 }
             var response = HTTPResponse(#"{"events":["#, type: "application/json")
             for (index, event) in events.enumerated() {

@@ -94,7 +94,7 @@ extension Gateway {
             do {
                 // This machine's clock may be wrong, and so may one shard's. So the earliest of all days counts.
                 var day = today
-                for shard in reader.clearingShards {
+                for shard in try await reader.livingShards() {
                     day = min(day, try await reader.openDays(of: shard)?.lowerBound ?? .none)
                 }
                 let first = day.before(UInt16(MessageStore.keptDays))

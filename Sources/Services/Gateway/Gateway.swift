@@ -179,6 +179,8 @@ extension Problem {
         case let error as ShareExceeded:
             self.init(.tooManyRequests, "a participant stores at most \(error.bytes >> 20) MiB of messages a day here")
         case is StoreError: self.init(.unavailable, "the gateway's store is unavailable: send the same request again")
+        case ClientError.refused(let refusal) where refusal.code == .unavailableForGood:
+            self.init(.unavailable, "\(refusal.code.reason). An earlier try may have been accepted: ask the operator")
         case ClientError.refused(let refusal):
             self.init(.unavailable, "the cluster is unavailable (\(refusal.code.reason)): send the same request again")
         default: self.init(.unavailable, "the cluster has not replied: send the same request again")

@@ -15,7 +15,7 @@ final class MemberFeed: Sendable {
     /// What the subscription to authorisation requests knows of a shard. It has no backlog, so it sees the log's end.
     private struct Head {
         let first: Ordinal
-        let epoch: Epoch
+        let epoch: EpochID
         var next: Ordinal
         var heardAt: ContinuousClock.Instant
     }
@@ -89,7 +89,7 @@ final class MemberFeed: Sendable {
                 // After a loss the cursor goes back.
                 let first = min($0.heads[batch.shard]?.first ?? next, next)
                 $0.heads[batch.shard] = Head(
-                    first: first, epoch: batch.cursor.epoch(of: batch.shard), next: next, heardAt: .now)
+                    first: first, epoch: batch.cursor.epochID(of: batch.shard), next: next, heardAt: .now)
             }
             respond(to: batch.events)
         }
@@ -135,8 +135,8 @@ final class MemberFeed: Sendable {
             cursor.set(shard, to: isFront ? start.newest[at] : start.oldest[at], in: start.epochs[at])
         }
         for try await batch in client.events(filter: .all, from: cursor) {
-            let epoch = batch.cursor.epoch(of: batch.shard)
-            guard epoch == cursor.epoch(of: batch.shard) else {
+            let epoch = batch.cursor.epochID(of: batch.shard)
+            guard epoch == cursor.epochID(of: batch.shard) else {
                 try await gateway.inbox.enter(epoch, of: batch.shard, for: participants, forks: client.fork)
                 throw NewEpoch()
             }

@@ -13,7 +13,7 @@ package struct EventCursor: Hashable, Sendable, CustomStringConvertible {
         /// refilled inbox.
         var ordinal: UInt64 = 0
         /// The epoch in which the shard had all this.
-        var epoch = Epoch.zero
+        var epoch = EpochID.founding
 
         /// - Parameter line: `nil` = before all events.
         mutating func move(to line: PaymentNotification?) {
@@ -36,29 +36,26 @@ package struct EventCursor: Hashable, Sendable, CustomStringConvertible {
     /// `nil` if the text is no cursor of this participant in this cluster.
     package init?(_ text: String, of participant: ParticipantID, in topology: ClusterTopology) {
         self.init(of: participant, in: topology)
-        let numbers = text.split(separator: ".").dropFirst(2).compactMap { Int64($0, radix: 36)?.magnitude }
-        guard numbers.count == 3 * marks.count else { return nil }
+        let fields = Array(text.split(separator: ".").dropFirst(2))
+        guard fields.count == 3 * marks.count else { return nil }
+        // A field that cannot be read gives another text, which is refused below.
+        func number(_ digits: Substring?) -> UInt64 { digits.flatMap { Int64($0, radix: 36) }?.magnitude ?? 0 }
         marks = marks.indices.map { at in
-            let (epoch, ordinal) = Epoch.split(numbers[3 * at + 2])
-            return Mark(position: numbers[3 * at], time: numbers[3 * at + 1], ordinal: ordinal, epoch: epoch)
+            let halves = fields[3 * at + 2].split(separator: "-")
+            return Mark(
+                position: number(fields[3 * at]), time: number(fields[3 * at + 1]), ordinal: number(halves.last),
+                epoch: halves.dropLast().first.flatMap { EpochID($0) } ?? .founding)
         }
         guard description == text else { return nil }
     }
 
     package var description: String {
-        let numbers = marks.flatMap { [$0.position, $0.time, $0.epoch.joined(with: $0.ordinal)] }.map {
-            String($0, radix: 36)
+        func digits(_ number: UInt64) -> String { String(number, radix: 36) }
+        let fields = marks.map { mark in
+            let epoch = mark.epoch == .founding ? "" : "\(mark.epoch)-"
+            return "\(digits(mark.position)).\(digits(mark.time)).\(epoch)\(digits(mark.ordinal))"
         }
-        return "\(cluster).\(participant)." + numbers.joined(separator: ".")
-    }
-}
-
-extension Epoch {
-    /// The epoch and an ordinal of it, in one number.
-    func joined(with ordinal: UInt64) -> UInt64 { UInt64(rawValue) << 49 | ordinal }
-
-    static func split(_ number: UInt64) -> (epoch: Epoch, ordinal: UInt64) {
-        (Epoch(UInt16(number >> 49)), number & (1 << 49 - 1))
+        return "\(cluster).\(participant)." + fields.joined(separator: ".")
     }
 }
 

@@ -9,13 +9,13 @@ import Synchronization
 /// It is a cache of the cluster's feeds. A file that is damaged, or belongs to another cluster, moves to `PATH.old`.
 package final class Inbox: Sendable {
     /// Asks the cluster where a shard has parted from an older epoch.
-    package typealias Forks = @Sendable (ShardID, Epoch) async throws -> Fork
+    package typealias Forks = @Sendable (ShardID, EpochID) async throws -> Fork
 
     /// What a subscription has brought from one shard: all lines of its participants in `since..<until`.
     package struct Batch: Sendable {
         let participants: Set<ParticipantID>
         let shard: ShardID
-        let epoch: Epoch
+        let epoch: EpochID
         let since: Ordinal
         let until: Ordinal
         let lines: [PaymentNotification]
@@ -26,7 +26,7 @@ package final class Inbox: Sendable {
         package init(
             for participants: Set<ParticipantID>, shard: ShardID, ordinals: Range<Ordinal>,
             lines: [PaymentNotification],
-            gapsThrough: BusinessDay?, epoch: Epoch = .zero
+            gapsThrough: BusinessDay?, epoch: EpochID = .founding
         ) {
             self.participants = participants
             self.shard = shard
@@ -48,7 +48,7 @@ package final class Inbox: Sendable {
         /// lines, and `next` continues with what is kept.
         package var hasGap = false
         /// Without it, the file cannot say what follows the cursor.
-        var needsFork: (shard: ShardID, old: Epoch)?
+        var needsFork: (shard: ShardID, old: EpochID)?
     }
 
     /// Where the subscriptions for some participants must begin, with an ordinal for each shard.
@@ -57,7 +57,7 @@ package final class Inbox: Sendable {
         package let oldest: [Ordinal]
         package let newest: [Ordinal]
         /// The oldest of any participant. The ordinals count only once all have entered the shard's epoch.
-        package let epochs: [Epoch]
+        package let epochs: [EpochID]
         /// The participants that are behind `newest`.
         package let behind: Set<ParticipantID>
         package let hasGaps: Bool
@@ -97,7 +97,7 @@ package final class Inbox: Sendable {
             let newest = shards.map { $0.max() ?? .zero }
             return Coverage(
                 oldest: shards.map { $0.min() ?? .zero }, newest: newest,
-                epochs: shards.indices.map { at in all.map { $0[at].epoch }.min() ?? .zero },
+                epochs: shards.indices.map { at in all.map { $0[at].epoch }.min() ?? .founding },
                 behind: Set(zip(participants, all).filter { $1.map { Ordinal($0.next) } != newest }.map(\.0)),
                 hasGaps: all.joined().contains { $0.gap > 0 }, generation: shared.withLock { $0.generation })
         }
@@ -136,7 +136,7 @@ package final class Inbox: Sendable {
 
     /// Takes participants into a shard's new epoch, and puts aside the events that the shard has lost. Subscribe again
     /// from the `coverage` afterwards.
-    package func enter(_ epoch: Epoch, of shard: ShardID, for participants: Set<ParticipantID>, forks: Forks)
+    package func enter(_ epoch: EpochID, of shard: ShardID, for participants: Set<ParticipantID>, forks: Forks)
         async throws
     {
         let byEpoch = try await run { file in
@@ -289,7 +289,7 @@ package final class Inbox: Sendable {
         try await run { [topology] file in
             for row in reports.compactMap(\.first) {
                 let home = topology.slots.home(of: row.participant)
-                if file.progress(of: row.participant)[Int(home.rawValue) - 1].epoch != epoch { return false }
+                if file.progress(of: row.participant)[Int(home.rawValue) - 1].epoch.number != epoch { return false }
             }
             try file.database.transaction {
                 for rows in reports {

@@ -11,8 +11,8 @@ final class InboxFile {
         var next: UInt64 = 0
         /// Events below this ordinal may be missing.
         var gap: UInt64 = 0
-        /// The epoch of `next` and `gap`. The file stores it within the column `next`.
-        var epoch = Epoch.zero
+        /// The epoch of `next` and `gap`.
+        var epoch = EpochID.founding
     }
 
     /// An event's ordinal is unknown, but lies in `since..<until`, the range of its batch.
@@ -37,7 +37,7 @@ final class InboxFile {
         CREATE TABLE IF NOT EXISTS lost (participant, shard, position, time, day, line, last_position, last_time,
             PRIMARY KEY (participant, shard, position, time)) WITHOUT ROWID
         """,
-        "CREATE TABLE IF NOT EXISTS progress (participant, shard, next, gap, PRIMARY KEY (participant, shard))",
+        "CREATE TABLE IF NOT EXISTS progress (participant, shard, next, gap, epoch, PRIMARY KEY (participant, shard))",
         """
         CREATE TABLE IF NOT EXISTS reports (participant, window, day, row,
             PRIMARY KEY (participant, window)) WITHOUT ROWID
@@ -63,7 +63,7 @@ final class InboxFile {
     private var progress: [[ParticipantID: Progress]]
     private var savedAt = ContinuousClock.now
     /// By the older epoch, as far as somebody has needed them.
-    var forks: [ShardID: [Epoch: Fork]] = [:]
+    var forks: [ShardID: [EpochID: Fork]] = [:]
 
     init(path: String, topology: ClusterTopology) throws {
         database = try SQLite(path: path, setUp: Self.setUp)
@@ -74,10 +74,11 @@ final class InboxFile {
         guard try database.run("SELECT id FROM cluster").first?[0].bytes == cluster else {
             throw StoreError("\(path) belongs to another cluster", isDamage: true)
         }
-        for row in try database.run("SELECT participant, shard, next, gap FROM progress") {
+        for row in try database.run("SELECT participant, shard, next, gap, epoch FROM progress") {
             guard progress.indices.contains(Int(row[1].integer) - 1) else { throw Self.damage }
             let participant = ParticipantID(UInt32(clamping: row[0].integer))
-            let (epoch, next) = Epoch.split(row[2].integer)
+            guard let epoch = EpochID(String(decoding: row[4].bytes, as: UTF8.self)) else { throw Self.damage }
+            let next = row[2].integer
             progress[Int(row[1].integer) - 1][participant] = Progress(next: next, gap: row[3].integer, epoch: epoch)
         }
     }
@@ -136,15 +137,15 @@ final class InboxFile {
     private func save(_ participant: ParticipantID, _ at: Int) throws {
         let progress = progress[at][participant] ?? Progress()
         try database.run(
-            "INSERT INTO progress VALUES ($1, $2, $3, $4) ON CONFLICT DO UPDATE SET next = $3, gap = $4",
-            Value(participant.rawValue), Value(at + 1), Value(progress.epoch.joined(with: progress.next)),
-            Value(progress.gap))
+            "INSERT INTO progress VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO UPDATE SET next = $3, gap = $4, epoch = $5",
+            Value(participant.rawValue), Value(at + 1), Value(progress.next), Value(progress.gap),
+            .bytes(Array(progress.epoch.description.utf8)))
     }
 
     // MARK: - Losses
 
     /// Takes a participant from an older epoch into that of the fork. Its events beyond the fork are lost.
-    func enter(_ fork: Fork, from old: Epoch, for participant: ParticipantID) throws {
+    func enter(_ fork: Fork, from old: EpochID, for participant: ParticipantID) throws {
         let at = Int(fork.shard.rawValue) - 1
         let who = Value(participant.rawValue)
         let known = progress[at][participant] ?? Progress()
@@ -187,9 +188,11 @@ final class InboxFile {
     private func rewind(_ cursor: inout EventCursor, limit: Int) throws -> Inbox.Page? {
         let participant = cursor.participant
         var lost: [PaymentNotification] = []
-        for (at, known) in progress(of: participant).enumerated() where cursor.marks[at].epoch < known.epoch {
+        for (at, known) in progress(of: participant).enumerated() where cursor.marks[at].epoch != known.epoch {
             let shard = ShardID(UInt16(at + 1))
             let old = cursor.marks[at].epoch
+            // A sibling epoch may have the same number. The cluster refuses the request for its fork.
+            if old.number > known.epoch.number { continue }
             guard let fork = forks[shard]?[old], fork.epoch >= known.epoch else {
                 return Inbox.Page(next: cursor, needsFork: (shard, old))
             }

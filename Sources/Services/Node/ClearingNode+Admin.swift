@@ -38,6 +38,11 @@ extension ClearingNode {
         var status = NodeStatus(cluster: cluster, replica: replica, groups: engine.groupStatuses())
         status.ready = engine.isRunning
         status.mapNumber = engine.map.number
+        status.lineage = engine.map.lineage
+        status.incarnations = engine.map.incarnations.reduce(into: [Int: Incarnation]()) {
+            $0[Int($1.node.rawValue)] = $1.incarnation
+        }
+        status.splits = engine.splits
         status.peers = peers.map(\.id).filter { engine.isConnected(to: $0) }.map(\.rawValue)
         status.damagedRecords = engine.metrics.damagedRecords
         for index in status.shards.indices {
@@ -65,6 +70,7 @@ extension ClearingNode {
             links: engine.roundTrips.map { .init(peer: $0.node.rawValue, roundTripMs: $0.span.milliseconds) })
         status.certificates = ports.certificateReloads
         status.scrub = engine.scrubber.progress
+        status.backup = engine.backup
         status.faults = faultStatus
         return status
     }

@@ -6,11 +6,25 @@ import SuanpanTLS
 /// Follows the engine's map: nodes are added, dropped, or get other addresses.
 extension ClearingNode {
     /// The other nodes of the map. A node that the map has dropped has none.
-    var peers: [TopologyNode] { engine.isDropped ? [] : engine.map.topology.nodes.filter { $0.id != replica.node } }
+    var peers: [TopologyNode] {
+        let nodes = engine.isDropped ? [] : engine.map.topology.nodes
+        return nodes.filter { $0.id != replica.node }.map { announced[$0.id]?.now ?? $0 }
+    }
+
+    /// Dials nodes at these addresses, until the map gives them new ones. If all nodes have moved, they must find each
+    /// other before they can commit such a map.
+    func find(_ moved: [TopologyNode]) {
+        for node in moved {
+            announced[node.id] = engine.map.topology.node(node.id).map { (mapped: $0, now: $0.moved(to: node)) }
+        }
+        followedMap = 0
+        followMap()
+    }
 
     func followMap() {
         guard followedMap != engine.map.number, !isLeaving else { return }
         followedMap = engine.map.number
+        announced = announced.filter { engine.map.topology.node($0.key) == $0.value.mapped }
         let peers = peers
         connectionLimits.reserve(nodes: peers.count + 1)
         for dial in dials where !peers.contains(where: dial.leads) {

@@ -23,6 +23,9 @@ extension ClearingNode {
         case .metrics: return metrics().text
         case .events: return JSON.text(log.recent.page(after: try request.decoded()))
         case .scrub: return "\(engine.scrubber.hurry())"
+        case .addresses:
+            find(try request.decoded())
+            return ""
         case .fault:
             try requireFaults()
             try take(request.decoded())

@@ -54,6 +54,8 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
     var dials: [Dial] = []
     /// The number of the map that the dials follow.
     var followedMap: UInt64 = 0
+    /// Where an operator says that nodes are, and what the map said about them at that time.
+    var announced: [NodeID: (mapped: TopologyNode, now: TopologyNode)] = [:]
     /// The node has said goodbye, and dials nobody any more.
     private(set) var isLeaving = false
     /// The active injected faults, and what they did on connections that have ended.

@@ -185,6 +185,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/three-disks-replaced.yaml"
     NEXT("scenarios/two-disks-lost.yaml")
 #embed "../../../cluster/scenarios/two-disks-lost.yaml"
+    NEXT("systemd/suanpan-backup.service")
+#embed "../../../cluster/systemd/suanpan-backup.service"
     NEXT("systemd/suanpan-gateway.service")
 #embed "../../../cluster/systemd/suanpan-gateway.service"
     NEXT("systemd/suanpan-node@.service")

@@ -9,12 +9,29 @@ extension ClusterTopology {
             ["nodes", "\(nodes.count)"], ["data centres", "\(Set(sites.values).count)"],
             ["shards", "\(shardCount)"], ["replicas", "\(replicas)"],
         ]
-        let places = nodes.map { ["\($0.id)", $0.city, $0.dataCentre, $0.address] }
-        return Table(rows: numbers).text + "\n" + Table(["node", "city", "data centre", "address"], rows: places).text
+        let places = nodes.map { node -> [String] in
+            ["\(node.id)", node.city, node.dataCentre] + (namesMachines ? [node.machineName] : []) + [node.address]
+        }
+        let header = ["node", "city", "data centre"] + (namesMachines ? ["machine"] : []) + ["address"]
+        return Table(rows: numbers).text + "\n" + Table(header, rows: places).text
     }
 
-    /// A warning if payments stop when one data centre fails, although there are several nodes. Otherwise `nil`.
+    package var namesMachines: Bool { nodes.contains { $0.machine != nil } }
+
+    /// A warning if nodes seem to be on one machine, and the topology does not say so. Otherwise `nil`.
+    package var machineWarning: String? {
+        for node in nodes where !isOneMachine && replicas > 1 {
+            guard let other = nodes.first(where: { $0.address == node.address && !$0.sharesMachine(with: node) })
+            else { continue }
+            return "nodes \(node.id) and \(other.id) have the address \(node.address), but not the same 'machine': "
+                + "both may get a replica of one shard"
+        }
+        return nil
+    }
+
+    /// A warning if payments stop when one machine or data centre fails, although there are several nodes.
     package var warning: String? {
+        if let machineWarning { return machineWarning }
         let remedy = "Three data centres survive the loss of one"
         let sites = sites
         guard nodes.count > 1 else { return nil }
@@ -40,10 +57,15 @@ extension ClusterTopology {
             let address = node.address.lowercased()
             // Nodes on one machine share 127.0.0.1 for their admin ports.
             let machine = address.hasPrefix("127.") ? "127.0.0.1" : address
-            for (place, use) in [
-                ("\(address):\(node.port)", "port of node \(node.id)"),
-                ("\(machine):\(node.adminPort)", "adminPort of node \(node.id)"),
-            ] {
+            var places = [
+                ("\(address):\(node.port)", "port"), ("\(machine):\(node.adminPort)", "adminPort"),
+            ]
+            // The nodes of a machine may have different addresses, and still listen on all of them.
+            for (port, key) in [(node.port, "port"), (node.adminPort, "adminPort")] where namesMachines {
+                places.append(("port \(port) of machine \(node.machineName)", key))
+            }
+            for (place, key) in places {
+                let use = "\(key) of node \(node.id)"
                 guard let other = uses.updateValue(use, forKey: place) else { continue }
                 return "\(place) is the \(other) and also the \(use)"
             }

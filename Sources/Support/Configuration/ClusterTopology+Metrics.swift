@@ -21,10 +21,11 @@ extension ClusterTopology {
     package func metricTargets(isHere: Bool) -> [MetricTarget] {
         nodes.map { node in
             let targets = [isHere ? "127.0.0.1:\(node.adminPort)" : "\(node.host):\(metricsPort(of: node))"]
-            let labels = [
+            var labels = [
                 "cluster": cluster.description, "node": node.id.description, "city": node.city,
                 "data_centre": node.dataCentre,
             ]
+            if namesMachines { labels["machine"] = node.machineName }
             return MetricTarget(targets: targets, labels: labels)
         }
     }
@@ -34,10 +35,17 @@ extension ClusterTopology {
         isOneMachine ? nil : "\(node.listenHost):\(metricsPort(of: node))"
     }
 
-    /// Usually 7421. If that is a port of the cluster, or if another node runs on the same machine, a later one.
+    /// Usually 7421. If that is a port of the cluster, or if another node has the same address, a later one.
+    ///
+    /// A node that names its machine takes its admin port plus 1,000, which stays when other nodes come and go there.
     private func metricsPort(of node: TopologyNode) -> UInt16 {
         let taken = Set(nodes.flatMap { [$0.port, $0.adminPort] })
-        let before = nodes.prefix { $0.id != node.id }.count { $0.address == node.address }
+        if node.machine != nil, let port = UInt16(exactly: Int(node.adminPort) + 1_000), !taken.contains(port) {
+            return port
+        }
+        let before = nodes.prefix { $0.id != node.id }.count {
+            $0.address == node.address || $0.sharesMachine(with: node)
+        }
         return (7_421...7_999).filter { !taken.contains($0) }[before]
     }
 }

@@ -102,9 +102,10 @@ package struct NodeFile: Hashable, Sendable {
     }
 
     /// The same text with the node's new address and ports.
-    package static func readdress(_ text: String, to node: TopologyNode) -> String {
-        text.split(separator: "\n", omittingEmptySubsequences: false).map { old in
-            addressLines(node).first { old.hasPrefix($0.prefix { $0 != " " }) } ?? String(old)
+    package static func readdress(_ text: String, to node: TopologyNode, metrics: String? = nil) -> String {
+        let lines = addressLines(node) + (metrics.map { ["metrics: \(JSON.text($0))"] } ?? [])
+        return text.split(separator: "\n", omittingEmptySubsequences: false).map { old in
+            lines.first { old.hasPrefix($0.prefix { $0 != " " }) } ?? String(old)
         }.joined(separator: "\n")
     }
 

@@ -34,16 +34,25 @@ package struct SiteGrid: Hashable, Sendable, CustomStringConvertible {
     package var count: Int { cities * dataCentres }
     package var description: String { "\(cities)x\(dataCentres)" }
 
-    /// Where each node stands. Nodes with consecutive numbers stand in the same data centre.
-    package func places(nodes: Int) -> [(city: String, dataCentre: String)] {
+    /// Where each node stands. Nodes with consecutive numbers stand in the same data centre, and on the same machine.
+    /// The machines are spread evenly over the cities.
+    ///
+    /// - Parameter perMachine: the nodes of each machine. It divides `nodes`.
+    package func places(nodes: Int, perMachine: Int = 1) -> [(city: String, dataCentre: String)] {
+        let machines = nodes / perMachine
         var places: [(city: String, dataCentre: String)] = []
         for site in 0..<count {
-            let city = Self.cityNames[site / dataCentres]
-            let letter = Character(UnicodeScalar(UInt8(ascii: "A") + UInt8(site % dataCentres)))
-            for _ in 0..<(nodes / count + (site < nodes % count ? 1 : 0)) {
-                places.append((city: city, dataCentre: "\(city)-\(letter)"))
-            }
+            let (number, centre) = site.quotientAndRemainder(dividingBy: dataCentres)
+            let city = Self.cityNames[number]
+            let letter = Character(UnicodeScalar(UInt8(ascii: "A") + UInt8(centre)))
+            let here = machines / count + (centre * cities + number < machines % count ? 1 : 0)
+            places += repeatElement((city: city, dataCentre: "\(city)-\(letter)"), count: here * perMachine)
         }
         return places
+    }
+
+    /// The machine of each node: `m1`, `m2` and so on. A node that is alone on its machine names none.
+    package static func machines(nodes: Int, perMachine: Int) -> [String?] {
+        (0..<nodes).map { perMachine == 1 ? nil : "m\($0 / perMachine + 1)" }
     }
 }

@@ -1,6 +1,6 @@
 import Glibc
 
-/// Reads a node's address.
+/// Reads a node's address and machine.
 extension TopologyFile {
     /// An IP address or a host name.
     static func address(_ value: YAMLValue) throws(ConfigurationError) -> String {
@@ -9,6 +9,17 @@ extension TopologyFile {
             throw value.error(
                 "'\(text)' is neither an IP address nor a host name: \(fault)",
                 "write it as in 10.77.0.1 or node3.example.com, without the port")
+        }
+        return text
+    }
+
+    /// Capitals are refused, so that two spellings of one machine cannot count as two machines.
+    static func machine(_ value: YAMLValue) throws(ConfigurationError) -> String {
+        let text = try value.text("machine")
+        guard text.wholeMatch(of: #/[a-z0-9][a-z0-9._-]{0,62}/#) != nil else {
+            throw value.error(
+                "the machine '\(text)' is not a name of up to 63 small letters, digits, '.', '_' and '-'",
+                "write it as in rack2-m1")
         }
         return text
     }

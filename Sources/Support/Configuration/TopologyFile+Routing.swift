@@ -30,6 +30,11 @@ extension TopologyFile {
                 guard !nodes.contains(node) else {
                     throw item.error("node \(id) appears twice", "a node has only one replica of a shard")
                 }
+                if let other = nodes.first(where: { $0.machineName == node.machineName }) {
+                    throw item.error(
+                        "nodes \(other.id) and \(id) are both on machine \(node.machineName)",
+                        "a machine has only one replica of a shard")
+                }
                 nodes.append(node)
             }
             guard nodes.count == plan.replicas else {
@@ -129,6 +134,7 @@ extension TopologyFile {
                     adminPort: \(node.adminPort)
 
                 """
+            if let machine = node.machine { text += "    machine: \(JSON.text(machine))\n" }
         }
     }
 

@@ -67,6 +67,11 @@ package enum TopologyFile {
             throw replicas.error(
                 "\(replicaCount) replicas do not fit on \(nodes.count) nodes", "add nodes or choose fewer replicas")
         }
+        if case let machines = Set(nodes.map(\.machineName)).count, replicaCount > machines {
+            throw replicas.error(
+                "\(replicaCount) replicas do not fit on \(machines.counted("machine"))",
+                "add machines or choose fewer replicas")
+        }
         var plan = TopologyPlan(shards: shardCount, replicas: replicaCount, nodes: nodes)
         if let value = top["cluster"] {
             guard let cluster = ClusterID(try value.text("cluster")) else {
@@ -92,7 +97,8 @@ package enum TopologyFile {
         }
         var nodes: [PlannedNode] = []
         for item in list {
-            let block = try item.block("a node", keys: ["id", "city", "dataCentre", "address", "port", "adminPort"])
+            let block = try item.block(
+                "a node", keys: ["id", "city", "dataCentre", "machine", "address", "port", "adminPort"])
             let idValue = try block.required("id")
             let id = NodeID(try idValue.number("id", in: 1...UInt32.max))
             guard !nodes.contains(where: { $0.id == id }) else {
@@ -101,6 +107,12 @@ package enum TopologyFile {
             var node = PlannedNode(
                 id: id, city: try block.required("city").text("city"),
                 dataCentre: try block.required("dataCentre").text("dataCentre"))
+            if let value = block["machine"] { node.machine = try machine(value) }
+            if let other = nodes.first(where: { $0.machineName == node.machineName && $0.site != node.site }) {
+                throw item.error(
+                    "nodes \(other.id) and \(id) are on machine \(node.machineName), but in two data centres",
+                    "give each machine a name of its own")
+            }
             if let value = block["address"] { node.address = try address(value) }
             node.port = try block["port"]?.number("port", in: 1...UInt16.max)
             node.adminPort = try block["adminPort"]?.number("adminPort", in: 1...UInt16.max)

@@ -44,7 +44,8 @@ package struct TopologyPlan: Hashable, Sendable {
             return TopologyNode(
                 id: node.id, city: node.city, dataCentre: node.dataCentre,
                 address: node.address ?? "127.77.\(number).\(inSite[node.site]!)",
-                port: node.port ?? block.port(index), adminPort: node.adminPort ?? block.adminPort(index))
+                port: node.port ?? block.port(index), adminPort: node.adminPort ?? block.adminPort(index),
+                machine: node.machine)
         }
         var placements = self.placements ?? []
         if placements.isEmpty {
@@ -71,16 +72,20 @@ package struct PlannedNode: Hashable, Sendable {
     package var id: NodeID
     package var city: String
     package var dataCentre: String
+    /// This one stays `nil`: see `TopologyNode.machine`.
+    package var machine: String?
     package var address: String?
     package var port: UInt16?
     package var adminPort: UInt16?
 
-    package init(id: NodeID, city: String, dataCentre: String) {
+    package init(id: NodeID, city: String, dataCentre: String, machine: String? = nil) {
         self.id = id
         self.city = city
         self.dataCentre = dataCentre
+        self.machine = machine
     }
 
+    var machineName: String { machine ?? TopologyNode.ownMachine(of: id) }
     var site: Site { Site(city: city, dataCentre: dataCentre) }
 }
 

@@ -54,8 +54,8 @@ extension Scenario {
                 leaving.formUnion(gone)
                 guard awaited.contains(other.number) || step.fault.kind == .decommission else { continue }
                 for (target, nodes) in zip(step.fault.targets, named) {
-                    // A site means the nodes that are left there.
-                    if case .site = target, !nodes.allSatisfy(gone.contains) { continue }
+                    // A site or a machine means the nodes that are left there.
+                    if target.isPlace, !nodes.allSatisfy(gone.contains) { continue }
                     guard let node = nodes.first(where: gone.contains) else { continue }
                     return ("fault \(other.number) has decommissioned node \(node)", "choose other nodes")
                 }
@@ -98,8 +98,14 @@ extension Target {
         if let mine = nodes(in: scenario), let theirs = other.nodes(in: scenario) {
             return mine.contains { theirs.contains($0) }
         }
-        if case .site = self { return self == other }
-        return false
+        return isPlace && self == other
+    }
+
+    fileprivate var isPlace: Bool {
+        switch self {
+        case .site, .machine: true
+        default: false
+        }
     }
 
     /// `nil` = the nodes are known only when the scenario runs.
@@ -108,6 +114,7 @@ extension Target {
         case .node(let node): [node]
         case .list(let nodes): nodes
         case .site(let name): scenario.cluster?.nodes(at: name, adding: scenario.addedCities)
+        case .machine(let name): scenario.cluster?.nodes(onMachine: name)
         case .all, .leader, .follower, .busiest, .random: nil
         }
     }

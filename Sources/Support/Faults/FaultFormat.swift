@@ -95,12 +95,15 @@ struct FaultFormat {
             let cities = Set(added).subtracting(cluster.places.map(\.city)).sorted()
             let known = (cluster.dataCentres + cities).joined(separator: ", ")
             throw value.error("the cluster has no site '\(name)'", "its sites are \(known)")
+        case .machine(let name) where cluster.nodes(onMachine: name).isEmpty:
+            throw value.error(
+                "the cluster has no machine '\(name)'", "with 'nodesPerMachine', its machines are m1, m2 and so on")
         case .leader(let shard) where Int(shard.rawValue) > cluster.shards,
             .follower(let shard) where Int(shard.rawValue) > cluster.shards:
             throw value.error("the cluster has no shard \(shard)", "its shards are 1 to \(cluster.shards)")
         case .follower where cluster.replicas == 1:
             throw value.error("a shard with one replica has no follower", "give the cluster 'replicas: 3'")
-        case .all, .site, .leader, .follower, .busiest, .random: break
+        case .all, .site, .machine, .leader, .follower, .busiest, .random: break
         }
         return target
     }

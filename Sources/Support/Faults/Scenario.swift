@@ -11,6 +11,8 @@ package struct Scenario: Codable, Hashable, Sendable {
     /// The cluster that is made for the run.
     package struct Cluster: Codable, Hashable, Sendable {
         package var nodes = 6
+        /// `nil` = 1.
+        package var nodesPerMachine: Int?
         /// Cities x data centres, as in `3x2`; `nil` = by the number of nodes.
         package var sites: String?
         package var shards = 12
@@ -211,10 +213,21 @@ extension Scenario {
 }
 
 extension Scenario.Cluster {
-    var grid: SiteGrid { sites.flatMap { SiteGrid($0) } ?? SiteGrid(nodes: nodes) }
+    var grid: SiteGrid { sites.flatMap { SiteGrid($0) } ?? SiteGrid(nodes: machineCount) }
+    var machineCount: Int { nodes / (nodesPerMachine ?? 1) }
+
+    /// The machine that each node names, in the order of their numbers.
+    package var machines: [String?] { SiteGrid.machines(nodes: nodes, perMachine: nodesPerMachine ?? 1) }
+
+    /// The nodes of `machine:NAME`. Empty = there is no such machine.
+    package func nodes(onMachine name: String) -> [NodeID] {
+        machines.enumerated().filter { $0.element == name }.map { NodeID(UInt32($0.offset + 1)) }
+    }
 
     /// Where each node stands, in the order of their numbers.
-    package var places: [(city: String, dataCentre: String)] { grid.places(nodes: nodes) }
+    package var places: [(city: String, dataCentre: String)] {
+        grid.places(nodes: nodes, perMachine: nodesPerMachine ?? 1)
+    }
 
     /// The names of the data centres, in the order of their numbers.
     var dataCentres: [String] { grid.places(nodes: grid.count).map(\.dataCentre) }

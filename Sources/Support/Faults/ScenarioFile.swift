@@ -76,8 +76,10 @@ package enum ScenarioFile {
     }
 
     private static func cluster(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Cluster {
-        let block = try value.block("'cluster'", keys: ["nodes", "sites", "shards", "replicas", "latency", "cpus"])
+        let block = try value.block(
+            "'cluster'", keys: ["nodes", "sites", "shards", "replicas", "latency", "cpus", "nodesPerMachine"])
         var cluster = Scenario.Cluster()
+        cluster.nodesPerMachine = try block["nodesPerMachine"]?.number("nodesPerMachine", in: 1...Limits.maximumNodes)
         if let sites = block["sites"] {
             let text = try sites.text("sites")
             guard let grid = SiteGrid(text) else { throw sites.error("sites is '\(text)'", SiteGrid.form) }
@@ -114,6 +116,13 @@ package enum ScenarioFile {
             throw value.error(
                 "\(cluster.replicas) replicas on \(cluster.nodes) nodes",
                 "choose an odd number of replicas, and at least as many nodes")
+        }
+        if let perMachine = cluster.nodesPerMachine, case let needed = max(cluster.replicas, cluster.grid.count),
+            cluster.machineCount < needed || cluster.nodes % perMachine != 0
+        {
+            throw value.error(
+                "\(cluster.nodes) nodes do not fill a machine for each replica and data centre",
+                "give 'nodes' a multiple of \(perMachine), at least \(needed * perMachine)")
         }
         return cluster
     }

@@ -9,6 +9,8 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
     case all
     /// A city, a data centre, or the number of a data centre: the `s` in the node's address 127.77.s.n.
     case site(String)
+    /// All nodes of a machine.
+    case machine(String)
     case leader(ShardID)
     /// The node that leads the most shards.
     case busiest
@@ -19,7 +21,7 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
 
     /// The syntax of a target, as error messages explain it.
     package static let forms =
-        "node numbers (3 or 3,4), all, random, site:NAME, site:NUMBER, follower:SHARD, leader:SHARD, "
+        "node numbers (3 or 3,4), all, random, site:NAME, site:NUMBER, machine:NAME, follower:SHARD, leader:SHARD, "
         + "leader:directory or leader:busiest"
 
     /// Reads one of the `forms`. Returns `nil` for any other text.
@@ -33,6 +35,8 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
             self = .random
         } else if text.hasPrefix("site:"), text.count > 5 {
             self = .site(String(text.dropFirst(5)))
+        } else if text.hasPrefix("machine:"), text.count > 8 {
+            self = .machine(text.dropFirst(8).lowercased())
         } else if let shard = Self.shard(in: text, after: "leader:") {
             self = .leader(shard)
         } else if let shard = Self.shard(in: text, after: "follower:") {
@@ -57,6 +61,7 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
         case .list(let nodes): nodes.map(\.description).joined(separator: ",")
         case .all: "all"
         case .site(let name): "site:\(name)"
+        case .machine(let name): "machine:\(name)"
         case .random: "random"
         case .follower(let shard): "follower:\(shard)"
         case .leader(let shard): "leader:\(shard)"

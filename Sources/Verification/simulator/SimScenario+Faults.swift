@@ -92,6 +92,7 @@ extension SimScenario {
         case .all: nodes = all
         case .node(let node): nodes = [node]
         case .list(let list): nodes = list
+        case .machine(let name): nodes = cluster.nodes(onMachine: name)
         case .site(let name): nodes = cluster.nodes(at: name, adding: scenario.addedCities)
         }
         guard !nodes.isEmpty, Set(nodes).isSubset(of: all) else {

@@ -73,6 +73,7 @@ struct SimScenario {
         world.shards = cluster.shards
         world.replicas = cluster.replicas
         world.spares = added.count
+        world.machineNames = cluster.machines + added.map { _ in nil }
         world.sites = cluster.places + added.map { (city: $0, dataCentre: $0) }
         // Enough participants that every shard has some.
         world.participants = max(world.participants, 5 * cluster.shards)

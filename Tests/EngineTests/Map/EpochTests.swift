@@ -80,6 +80,7 @@ struct EpochTests {
         }
         let done = try plan(scenario.recover(lost: [Self.one, Self.two]))
         #expect(done.map.epoch == Epoch(1) && done.sources.map(\.node) == [Self.three, Self.three])
+        scenario.resumePayments()
         let new = try scenario.pay(6...11)
         let (next, epoch) = try #require(cursor)
         let back = Listener(scenario, regulator, from: next, at: Self.three, epoch: epoch)
@@ -95,6 +96,30 @@ struct EpochTests {
         #expect(try scenario.pay(3...3)[0].1.status == .decided)
     }
 
+    @Test("takes new payments only with the lost transfers and a second voter, after each loss anew")
+    func waits() throws {
+        let scenario = try Scenario(shards: 1)
+        let (cluster, shard) = (scenario.cluster, ShardID(1))
+        func pays(_ sequence: UInt64) -> Bool {
+            scenario.decide(scenario.payment(sequence, from: 0, to: 1), atMost: 2_000) != nil
+        }
+        try lose(scenario)
+        _ = try plan(scenario.recover(lost: [Self.one, Self.two], hasCentralBank: true))
+        #expect(!pays(1) && Set(cluster.blockers) == [.transfersAwaited, .voterAwaited])
+        scenario.resumePayments(.transfersAreBack)
+        #expect(!pays(2) && cluster.blockers == [.voterAwaited])
+        try refill(scenario)
+        #expect(pays(3))
+
+        // Old disk images have all their voters. A late message of the first repair ends no wait.
+        _ = try plan(scenario.recover(isForced: true, hasCentralBank: true))
+        scenario.operate(.resumePayments(shard: shard, epoch: Epoch(1), .transfersAreBack), shard: shard)
+        #expect(!pays(4) && cluster.blockers == [.transfersAwaited])
+        scenario.resumePayments(.transfersAreBack)
+        cluster.kill(try #require(cluster.leader(of: shard)))
+        #expect(pays(5))
+    }
+
     @Test("stops a lost disk that comes back, and leaves it as it is")
     func lostDisk() throws {
         let scenario = try Scenario(shards: 1)
@@ -106,7 +131,42 @@ struct EpochTests {
         scenario.cluster.expect(machine.fatal?.text.contains("recovered without this disk") == true)
         #expect(machine.disk.map?.epoch ?? .zero == .zero)
         #expect(try scenario.log(of: machine).allSatisfy { $0.raft.hardState.term.epoch == .zero })
+        scenario.resumePayments()
         #expect(try scenario.pay(1...1)[0].1.status == .decided)
+    }
+
+    @Test("that is run twice from one state gives two histories, which never mix", arguments: UInt16(0)...1)
+    func siblings(recorded: UInt16) throws {
+        let scenario = try Scenario(shards: 1)
+        let cluster = scenario.cluster
+        func start(on disks: [MemoryDisk]) {
+            for machine in cluster.machines { cluster.kill(machine.node) }
+            for (machine, disk) in zip(cluster.machines, disks) {
+                (machine.disk, machine.startsAsNewcomer) = (disk, true)
+                cluster.start(machine.node)
+            }
+        }
+        let common = try plan(scenario.recover(isForced: true)).map.epoch
+        let images = cluster.machines.map { $0.disk.copy() }
+        // Its map lists the very disks of the other history, and its number may be higher.
+        let rehearsed = try plan(scenario.recover(isForced: true, recorded: Epoch(common.rawValue + recorded)))
+        let other = rehearsed.map.lineage.newest
+        let left = scenario.machine(3).disk
+        start(on: images)
+        let real = try plan(scenario.recover(isForced: true)).map.lineage.newest
+        start(on: images.prefix(2) + [left])
+        cluster.expect(cluster.machines.allSatisfy { $0.engine?.splits.first?.kind == .otherHistory })
+        try cluster.require(cluster.allGroupsAreLed)
+        cluster.run(milliseconds: 500)
+        #expect(try scenario.pay(1...1)[0].1.outcome == .accepted)
+        #expect(cluster.machines.map { $0.engine?.map.lineage.newest } == [real, real, other])
+        #expect(scenario.machine(1).engine?.isConnected(to: Self.three) == false)
+        let refusals = [real, other].map {
+            Listener(scenario, [.regulator("test")], from: .zero, at: Self.one, epoch: real.number, random: $0.random)
+                .refusal?.code
+        }
+        #expect(refusals == [nil, .wrongCluster])
+        #expect(scenario.recover(isForced: true) == .refused(.otherHistory(Self.three, other)))
     }
 
     @Test("copies the runs of a replica that it leaves out, before that one is removed")
@@ -125,6 +185,7 @@ struct EpochTests {
         for node in [Self.one, Self.two] { cluster.start(node) }
         #expect(try plan(scenario.recover(lost: lost)).sources.allSatisfy { $0.node == Self.two })
         try cluster.require(chosen.engine?.missingRunRecords(of: RunScenario.shard) == 0, within: 10_000)
+        scenario.resumePayments()
         try runs.expectKnown(old)
     }
 
@@ -247,6 +308,7 @@ struct EpochTests {
         for node in lost { cluster.wipe(node) }
         cluster.start(deposed)
         #expect(try plan(scenario.recover(lost: lost)).sources.map(\.node) == [deposed])
+        scenario.resumePayments()
     }
 
     @Test("tells a subscriber of payments whose ordinals a deposed leader has used too")
@@ -292,6 +354,7 @@ struct EpochTests {
         cluster.jump(days: 1)
         cluster.start(nodes[0])
         _ = try plan(scenario.recover(lost: Array(nodes.dropFirst())))
+        scenario.resumePayments()
         cluster.expect(cluster.daysAre { $0 == today...today.next })
     }
 

@@ -9,16 +9,16 @@ final class Listener {
     let scenario: Scenario
     let client: TestClient
     let node: NodeID
-    private let epoch: Epoch
+    private let epoch: EpochID
 
     /// - Parameter node: by default the first one.
     init(
         _ scenario: Scenario, _ roles: [CertificateHolder], to participant: ParticipantID = .none,
         filter: FeedFilter = .all, from next: Ordinal, at node: NodeID? = nil, cluster: ClusterID? = nil,
-        shard: ShardID = ShardID(1), epoch: Epoch = .zero
+        shard: ShardID = ShardID(1), epoch: Epoch = .zero, random: UInt64 = 0
     ) {
         self.scenario = scenario
-        self.epoch = epoch
+        self.epoch = EpochID(epoch, random: random)
         self.node = node ?? scenario.cluster.machines[0].node
         client = TestClient(roles)
         scenario.cluster.connect(client, to: self.node)

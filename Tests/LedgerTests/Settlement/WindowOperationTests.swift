@@ -58,15 +58,16 @@ struct WindowOperationTests {
         driver.term = .start(of: Epoch(3))
         driver.log(begins)
         #expect(driver.ledger.windows == windows(58, 2) && driver.ledger.dueCutOff(at: noon) == nil)
-        for window in UInt32(59)...66 { #expect(apply(.cutOff(WindowID(window))) == .done) }
-        #expect(apply(.cutOff(WindowID(67))) == .backlog)
+        #expect(apply(.cutOff(WindowID(59))) == .backlog)
+        for window in UInt32(59)...66 { #expect(apply(.cutOffDifference(WindowID(window))) == .done) }
+        #expect(apply(.cutOffDifference(WindowID(67))) == .backlog)
         try driver.restart()
         func settle(_ window: UInt32, in epoch: UInt16 = 3) -> WindowReply.Result? {
             apply(.settled(WindowID(window), digest: 7, epoch: Epoch(epoch)))
         }
         #expect(settle(3, in: 0) == .otherEpoch && settle(2) == .notNext && settle(66) == .notNext)
         #expect(settle(9) == .done && settle(9) == .done && driver.ledger.windows == windows(66, 9))
-        #expect(settle(11) == .notNext && apply(.cutOff(WindowID(67))) == .backlog && settle(10) == .done)
+        #expect(settle(11) == .notNext && apply(.cutOffDifference(WindowID(67))) == .backlog && settle(10) == .done)
     }
 
     @Test("a schedule wants a cut-off at midnight of the calendar, and then after so many seconds each")

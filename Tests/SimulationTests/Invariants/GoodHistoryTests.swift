@@ -12,7 +12,7 @@ struct GoodHistoryTests {
     private static let unused = [
         "ServedDuringFaults", "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly",
         "SettledOnce", "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "EqualRuns",
-        "KeptEntries", "OneHistory", "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
+        "KeptEntries", "OneHistory", "RefundsWithinPayment", "PaidOnce", "BillPaidOnce", "RecoveryMakesNoMoney",
     ]
 
     private func expectValid(

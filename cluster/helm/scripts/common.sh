@@ -72,9 +72,10 @@ publish_node() { publish "node-$1" "$keys"/{ca,revoked}.pem "$keys/node-$1".{pem
 publish_others() {
     local shared=("$SUANPAN_DIR"/{gateway.yaml,rates.csv} "$keys"/{ca.pem,revoked.pem,account.key} "$keys"/gateway-*)
     publish gateway "${shared[@]}"
+    publish backup "$keys"/{ca,revoked}.pem "$keys"/backup.{pem,key}
     # A Secret has no room for thousands of real participants.
     [ "$(fixed demo.enabled)" = false ] || shared+=("$keys"/participant-*.{pem,key})
-    publish operator "${shared[@]}" "$keys"/{ca,new-ca}.key "$keys"/{operator,regulator}.{pem,key}
+    publish operator "${shared[@]}" "$keys"/{ca,new-ca}.key "$keys"/{operator,regulator,backup}.{pem,key}
 }
 
 # Writes the files of the Secret that it reads into the workspace. Takes a pattern of their names.

@@ -15,15 +15,16 @@ struct BackupCommand: ParsableCommand {
             Example:
               suanpan backup saved
             """,
-        subcommands: [BackupRun.self, BackupVerify.self], defaultSubcommand: BackupRun.self)
+        subcommands: [BackupRun.self, BackupVerify.self, BackupRehearse.self], defaultSubcommand: BackupRun.self)
 }
 
 struct BackupRun: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "run", abstract: "Copy all logs into a directory, every second, until Ctrl-C.",
         discussion: """
-            It goes on where the directory ends, and removes old days. Nodes never wait for it. The directory has the \
-            cluster's secret: guard it like a node's disk. See docs/operating/backup.md.
+            It goes on where the directory ends, removes old days, and fetches missing or damaged files again. Nodes \
+            never wait for it. The directory has the cluster's secret: \
+            guard it like a node's disk. See docs/operating/disasters.md.
 
             Example:
               suanpan backup saved

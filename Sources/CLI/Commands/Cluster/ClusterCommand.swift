@@ -27,10 +27,11 @@ struct ClusterCommand: ParsableCommand {
                 name: "Growth",
                 subcommands: [
                     ClusterAddNode.self, ClusterPrepareNode.self, ClusterDecommission.self, CancelDecommission.self,
-                    ClusterRebalance.self, CancelRebalance.self, ClusterDeadAfter.self,
+                    ClusterRebalance.self, CancelRebalance.self, ClusterDeadAfter.self, ClusterReaddress.self,
                 ]),
             CommandGroup(
-                name: "Disaster", subcommands: [ClusterRecover.self, ClusterRestore.self, PayWithoutDirectory.self]),
+                name: "Disaster",
+                subcommands: [ClusterRecover.self, ClusterRestore.self, ResumePayments.self, ClusterLostPayments.self]),
             CommandGroup(
                 name: "Fault",
                 subcommands: [
@@ -65,8 +66,8 @@ struct TargetOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Argument(
         help: """
-            Node ids (3 or 3,4), 'all', 'site:NAME' (city, data centre or its number), 'leader:SHARD', or \
-            'leader:busiest'.
+            Node ids (3 or 3,4), 'all', 'site:NAME' (city, data centre or its number), 'machine:NAME', \
+            'leader:SHARD', or 'leader:busiest'.
             """,
         completion: .targets)
     var target: String

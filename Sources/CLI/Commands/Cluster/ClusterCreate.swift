@@ -52,7 +52,7 @@ struct ClusterValidate: ParsableCommand {
     private struct Result: Encodable {
         struct Node: Encodable {
             let id: NodeID
-            let city, dataCentre, address: String
+            let city, dataCentre, machine, address: String
         }
 
         let nodes: [Node]
@@ -62,7 +62,8 @@ struct ClusterValidate: ParsableCommand {
     func run() throws {
         let topology = try cluster.request().topology()
         let nodes = topology.nodes.map {
-            Result.Node(id: $0.id, city: $0.city, dataCentre: $0.dataCentre, address: $0.address)
+            Result.Node(
+                id: $0.id, city: $0.city, dataCentre: $0.dataCentre, machine: $0.machineName, address: $0.address)
         }
         output.render(
             Result(nodes: nodes, shards: topology.shardCount, replicas: topology.placements[0].nodes.count),
@@ -76,6 +77,8 @@ extension Logger.Level: @retroactive ExpressibleByArgument {}
 /// The flags that describe a new cluster. `cluster up`, `run` and `create` share them.
 struct NewClusterOptions: ParsableArguments {
     @Option(help: "Node processes (default 3).") var nodes: Int?
+    @Option(in: 1...Limits.maximumNodes, help: "How many of the nodes share each machine (default 1).")
+    var nodesPerMachine: Int?
     @Option(help: "Clearing shards (default 12).") var shards: Int?
     @Option(help: "Replicas of each shard, an odd number (default 3; 1 on fewer nodes).") var replicas: Int?
     @Option(help: "Cities x data centres in each, as in 3x2 (default: by the number of nodes).") var sites: String?
@@ -103,6 +106,7 @@ struct NewClusterOptions: ParsableArguments {
             "--participants": participants, "--gateways": gateways, "--retained-days": retainedDays,
             "--topology": topology.map { FileStore.read($0) ?? "" }, "--log-level": logLevel?.rawValue,
             "--log-format": logFormat?.rawValue, "--no-authorisation": noAuthorisation ? true : nil,
+            "--nodes-per-machine": nodesPerMachine,
         ]
         return values.compactMapValues { $0?.description }
     }
@@ -131,16 +135,19 @@ struct NewClusterOptions: ParsableArguments {
     ) throws -> NewCluster {
         var plan: TopologyPlan
         if let topology {
-            guard nodes == nil, shards == nil, replicas == nil, sites == nil, retainedDays == nil else {
+            guard nodes == nil, shards == nil, replicas == nil, sites == nil, retainedDays == nil,
+                nodesPerMachine == nil
+            else {
                 throw Failure.usage(
                     "--topology says nodes, shards, replicas, sites and retained days itself: leave those flags out")
             }
             plan = try TopologyFile.plan(path: topology)
         } else {
-            let nodes = nodes ?? 3
+            let perMachine = nodesPerMachine ?? 1
+            let nodes = nodes ?? 3 * perMachine
             plan = try TopologyPlan(
                 nodes: nodes, shards: shards ?? usualShards, replicas: replicas ?? (nodes < 3 ? 1 : 3), sites: sites,
-                retainedDays: retainedDays ?? Limits.usualRetainedDays)
+                retainedDays: retainedDays ?? Limits.usualRetainedDays, nodesPerMachine: perMachine)
         }
         if let ports { try plan.setPorts(base: ports) }
         var new = try NewCluster(

@@ -52,6 +52,8 @@ struct NewNodeOptions: ParsableArguments {
     @Option(help: "The city; repeat it for several. The default is the one with the fewest nodes.")
     var city: [String] = []
     @Option(help: "The data centre. The default is the city's one with the fewest nodes.") var dataCentre: String?
+    @Option(help: "The machine, new or in use. The default is that of nodes with the same address, or its own.")
+    var machine: String?
     @Option(in: 1...Limits.maximumNodes, help: "How many nodes to add, in each --city.") var count = 1
     @Option(in: NodeID(1)...NodeID(.max), help: "The node's id. The default is the next one that was never used.")
     var id: NodeID?
@@ -64,18 +66,57 @@ struct NewNodeOptions: ParsableArguments {
         guard cities.count == 1 || id == nil && address == nil else {
             throw Failure.usage("--id and --address are for one node: type one command for each")
         }
-        var host = address
-        var port = UInt16?.none
-        // A bare IPv6 address has several colons, and no port.
-        if let parts = address?.wholeMatch(of: /(?:\[(.+)\]|([^:]+))(?::(.*))?/) {
-            host = String(parts.1 ?? parts.2 ?? "")
-            port = parts.3.flatMap { UInt16($0) }
-            guard parts.3 == nil || port ?? 0 > 0 else {
-                throw Failure.usage("--address '\(parts.0)': give HOST or HOST:PORT, as in 10.0.1.4:7401")
-            }
+        let place = try address.map { try hostAndPort($0, of: "--address") }
+        let nodes = cities.map {
+            NewNode(city: $0, dataCentre: dataCentre, machine: machine, id: id, address: place?.host, port: place?.port)
         }
-        let nodes = cities.map { NewNode(city: $0, dataCentre: dataCentre, id: id, address: host, port: port) }
         return .add(nodes, rebalance: !noRebalance)
+    }
+}
+
+/// Reads `HOST` or `HOST:PORT`.
+private func hostAndPort(_ text: String, of argument: String) throws(Failure) -> (host: String, port: UInt16?) {
+    // A bare IPv6 address has several colons, and no port.
+    guard let parts = text.wholeMatch(of: /(?:\[(.+)\]|([^:]+))(?::([^:]*))?/) else { return (text, nil) }
+    let port = parts.3.flatMap { UInt16($0) }
+    guard parts.3 == nil || port ?? 0 > 0 else {
+        throw .usage("\(argument) '\(text)': give HOST or HOST:PORT, as in 10.0.1.4:7401")
+    }
+    return (String(parts.1 ?? parts.2 ?? ""), port)
+}
+
+struct ClusterReaddress: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "readdress", abstract: "Tell the cluster the new addresses of some nodes, or of all.",
+        discussion: """
+            First start the nodes with their new addresses in node.yaml. They keep their data. The command also works \
+            if no node finds another one, and is harmless to repeat. See docs/operating/deployment.md.
+
+            Example:
+              suanpan cluster readdress 1=10.0.2.1 2=10.0.2.2 || echo "not for local ones"
+            """)
+
+    @OptionGroup var location: WorkspaceOptions
+    @Argument(help: ArgumentHelp("As in 3=10.0.2.3, 3=10.0.2.3:7401 or machine:m1=10.0.2.1.", valueName: "node=host"))
+    var addresses: [String]
+    @Flag(help: "Also take addresses at which the node does not reply now.") var force = false
+    @OptionGroup var output: OutputOptions
+
+    func run() async throws {
+        let workspace = location.workspace
+        let wanted = try addresses.map { text -> NewAddress in
+            guard let parts = text.wholeMatch(of: /([^=]+)=(.+)/) else {
+                throw Failure.usage("'\(text)': give a node and its address, as in 3=10.0.2.3")
+            }
+            let (host, port) = try hostAndPort(String(parts.2), of: "the address")
+            return NewAddress(of: try NodeName(parts.1), host: host, port: port)
+        }
+        let moved = try await resumable {
+            try await workspace.admin.readdress(wanted, isForced: force, progress: Terminal.note)
+        }
+        output.render(
+            ["nodes": moved],
+            text: "readdressed: \(moved.named)\nclients, gateways and backups need the new \(workspace.topologyFile)")
     }
 }
 
@@ -93,7 +134,7 @@ struct ClusterDecommission: AsyncParsableCommand {
     @OptionGroup var options: GrowthOptions
     @OptionGroup var nodes: NodeList
 
-    func run() async throws { try await options.run(.decommission(nodes.ids())) }
+    func run() async throws { try await options.run(.decommission(nodes.ids(in: options.workspace))) }
 }
 
 struct CancelDecommission: AsyncParsableCommand {
@@ -108,20 +149,18 @@ struct CancelDecommission: AsyncParsableCommand {
     @OptionGroup var options: GrowthOptions
     @OptionGroup var nodes: NodeList
 
-    func run() async throws { try await options.run(.keep(nodes.ids())) }
+    func run() async throws { try await options.run(.keep(nodes.ids(in: options.workspace))) }
 }
 
 struct NodeList: ParsableArguments {
-    @Argument(help: ArgumentHelp("Node ids, as in '3', '3 4' or '3,4'.", valueName: "node")) var nodes: [String]
+    @Argument(help: ArgumentHelp("Node ids, as in '3', '3 4' or '3,4', or 'machine:NAME'.", valueName: "node"))
+    var nodes: [String]
 
-    func ids() throws -> [NodeID] {
-        let ids = try nodes.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }.map { word in
-            guard let id = UInt32(word), id > 0 else {
-                throw Failure.usage("'\(word)' is no node id: give a number, as in 3")
-            }
-            return NodeID(id)
-        }
-        return Set(ids).sorted()
+    func ids(in workspace: Workspace) async throws -> [NodeID] {
+        let names = try nodes.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }.map(NodeName.init)
+        // The workspace may not know all nodes of a machine yet.
+        let topology = try await MapEditor(workspace.admin).census().map.topology
+        return Set(try names.flatMap { try $0.ids(in: topology) }).sorted()
     }
 }
 

@@ -55,7 +55,7 @@ struct ClusterRestore: AsyncParsableCommand {
         commandName: "restore", abstract: "Restore a backup on nodes with empty disks.",
         discussion: """
             The cluster goes on from the backup, in a new epoch. What was decided after the backup's end is lost. \
-            Without --accept-loss it only shows where that is. See docs/operating/backup.md.
+            Without --accept-loss it only shows where that is. See docs/operating/disasters.md.
 
             Example:
               suanpan cluster restore saved || echo "nothing was changed"
@@ -97,18 +97,7 @@ struct ClusterRestore: AsyncParsableCommand {
     }
 
     private func restoreNow() async throws {
-        let probe = try NodeProbe(workspace)
-        // A timeout is no error here: the disaster recovery reports the nodes that stay silent.
-        try await waitUntil(for: timeout.duration) {
-            for node in try workspace.topology().nodes where !lost.contains(node.id) {
-                if case .failure(let error) = await probe.call(RecoveryRequest(to: node.id), to: node),
-                    error.code == .nodeUnreachable
-                {
-                    return false
-                }
-            }
-            return true
-        }
+        try await workspace.awaitRecoveryReplies(for: timeout.duration, except: lost)
         var recoverer = Recoverer(workspace.admin)
         recoverer.backup = backup
         recoverer.needsEmptyDisks = true
@@ -125,6 +114,23 @@ struct ClusterRestore: AsyncParsableCommand {
             }
         }
         try workspace.noteRestored()
-        try done?.nextSteps(in: workspace).forEach(output.remark)
+        try await done?.nextSteps(in: workspace).forEach(output.remark)
+    }
+}
+
+extension Workspace {
+    /// Waits for nodes that were just started. A timeout is no error: the recovery names the nodes that stay silent.
+    func awaitRecoveryReplies(for timeout: Duration, except lost: [NodeID] = []) async throws {
+        let probe = try NodeProbe(self)
+        try await waitUntil(for: timeout) {
+            for node in try topology().nodes where !lost.contains(node.id) {
+                if case .failure(let error) = await probe.call(RecoveryRequest(to: node.id), to: node),
+                    error.code == .nodeUnreachable
+                {
+                    return false
+                }
+            }
+            return true
+        }
     }
 }

@@ -122,6 +122,7 @@ struct GrowthReport: Encodable {
         case .rebalance(true): return moves.isEmpty ? "balanced: no replica had to move" : "balanced, \(time)"
         case .rebalance(false):
             return wasUnderWay ? "no rebalance is under way" : "cancelled: the rebalance. Moves under way are finished"
+        case .readdress(let nodes): return "readdressed: \(nodes.map(\.id).named)"
         case .deadAfter(let seconds): return "a node is replaced when nobody has heard it for \(Int(seconds).timeText)"
         }
     }
@@ -143,9 +144,10 @@ struct PreparedNode: Output {
         self.workspace = workspace.root
         let certificates = ["node-\(id).pem", "node-\(id).key", "ca.pem", "revoked.pem"]
         files = ["node-\(id)/node.yaml"] + certificates.map { "certificates/\($0)" }
+        let machine = node.machine.map { " --machine \($0)" } ?? ""
         let command =
             "suanpan cluster add-node --id \(id) --address \(address.shellWord) --city \(node.city.shellWord) "
-            + "--data-centre \(node.dataCentre.shellWord)\(flags)"
+            + "--data-centre \(node.dataCentre.shellWord)\(machine)\(flags)"
         next = command.naming(workspace: workspace.explicitPath)
     }
 

@@ -34,7 +34,8 @@ struct GenerateCompose: ParsableCommand {
         try options.write([file], folder: "compose")
     }
 
-    /// The network with the addresses of all nodes. The machine itself has the highest free address.
+    /// The network with the addresses of all nodes. The machine itself has the highest free address, and the backup
+    /// the next one.
     private func network(of nodes: [TopologyNode]) throws(ConfigurationError) -> [String: String] {
         let addresses = nodes.map { $0.address.split(separator: ".") }
         let block = addresses[0].dropLast().joined(separator: ".")
@@ -48,7 +49,7 @@ struct GenerateCompose: ParsableCommand {
                 remedy: "give the nodes addresses that differ only in the last number, as in 10.77.0.1 and 10.77.0.2")
         }
         let taken = Set(addresses.map { $0[3] })
-        let free = (1...254).last { !taken.contains("\($0)") }!
-        return ["subnet": "\(block).0/24", "gateway": "\(block).\(free)"]
+        let free = (1...254).reversed().filter { !taken.contains("\($0)") }
+        return ["subnet": "\(block).0/24", "gateway": "\(block).\(free[0])", "backup": "\(block).\(free[1])"]
     }
 }

@@ -149,7 +149,11 @@ struct CashOptions: ParsableArguments {
             throw Failure(
                 .unavailable, "the central bank does not reply, and this command has moved no money: try again later")
         }
-        let settled = try await reader.windows().settled
+        // Nodes that a recovery has given up may still run, and would allow a withdrawal that the cluster never sees.
+        let books = try location.workspace.centralBank()
+        let directory = try await reader.windows(nil)
+        try await location.workspace.atCentralBank { _ in try books.require(directory) }
+        let settled = directory.windows.settled
         guard try location.workspace.centralBank().lastWindow < settled else { return }
         throw Failure.configuration(
             "\(location.workspace.centralBankFile) lacks window \(settled), which is settled: restore the newest file")

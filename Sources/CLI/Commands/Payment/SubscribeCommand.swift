@@ -69,7 +69,7 @@ struct SubscribeCommand: AsyncParsableCommand {
         for try await batch in events {
             if Task.isShuttingDownGracefully || Terminal.isReaderGone { return }
             if batch.mayHaveGaps, incomplete.insert(batch.shard).inserted {
-                Terminal.note("shard \(batch.shard): old payments may be missing, because their day is no longer kept")
+                Terminal.note("shard \(batch.shard): old payments may be missing, because they are no longer kept")
             }
             // A subscriber that continues from the middle of a batch receives the whole batch again.
             let middle = "\(before)"

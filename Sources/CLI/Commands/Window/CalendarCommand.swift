@@ -88,7 +88,7 @@ struct CalendarShow: AsyncParsableCommand {
         let today = calendar.day(at: Clocks.wall())
         let overrides = calendar.overrides
         var shards: [Result.Shard] = []
-        for shard in client.clearingShards {
+        for shard in try await client.livingShards() {
             shards.append(.init(id: shard, openDays: Self.days(try await client.openDays(of: shard))))
         }
         let result = Result(
@@ -176,7 +176,7 @@ struct CalendarOpenNext: AsyncParsableCommand {
         try await CalendarCommand.changeOverrides(in: location.workspace, output) { overrides, usual in
             overrides.openedThrough = usual.upperBound.next
         }
-        for shard in client.clearingShards {
+        for shard in try await client.livingShards() {
             let isOpen = try await waitUntil(every: .milliseconds(20), for: .seconds(5)) {
                 (try? await client.testDay(of: shard)) ?? .none >= day
             }

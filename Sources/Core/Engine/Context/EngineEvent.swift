@@ -67,6 +67,7 @@ package struct EngineEvent: Sendable {
         case bootstrapWaiting = "bootstrap_waiting"
         case unsafeRecovery = "unsafe_recovery"
         case epochBegins = "epoch_begins"
+        case logEnded = "log_ended_at_hole"
         case directoryRecalled = "directory_recalled"
         case replicaBarred = "replica_barred"
         case oldImage = "disk_copied_back"
@@ -153,6 +154,7 @@ package struct EngineEvent: Sendable {
             case .fence: (.notice, "the replica's fence has changed")
             case .bootstrapWaiting: (.warning, "shards on new disks wait for all their nodes")
             case .unsafeRecovery: (.error, "unsafe recovery: this replica is now the only member")
+            case .logEnded: (.warning, "a recovery has removed a damaged entry and all later ones")
             case .epochBegins: (.warning, "a recovery has begun a new epoch")
             case .directoryRecalled: (.warning, "the directory takes back lost changes from the shards")
             case .replicaBarred: (.error, "this disk knows entries that the shard has lost, so it gets no replica")

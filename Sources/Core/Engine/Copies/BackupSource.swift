@@ -10,9 +10,13 @@ import SuanpanWire
 /// at the pace of other copies, so that payments come first. It keeps no file for a backup.
 final class BackupSource: NodePart {
     private static let maximumWaiting = 4 * (Limits.maximumShards + 1)
+    /// Another backup counts as better if it is so much younger. So two sound ones do not take turns in the map.
+    private static let margin = MonotonicTime.Span.seconds(10)
 
     private var waiting = Deque<(request: BackupRequest, address: ReplyAddress)>()
     private var isReading = false
+    /// The last report of the best backup.
+    private var heard: (report: BackupReport, at: MonotonicTime)?
     private let budget = CopyBudget()
 
     let context: NodeContext
@@ -29,8 +33,26 @@ final class BackupSource: NodePart {
         guard phase == .running, waiting.count < Self.maximumWaiting else {
             return replicas.refuse(address, shard: .directory, phase == .running ? .overloaded : .unavailable)
         }
+        if let report = request.report {
+            hear(report)
+            return links.send(BackupReply(context.map), to: address)
+        }
         waiting.append((request, address))
         serveWaiting()
+    }
+
+    private var age: MonotonicTime.Span? { heard.flatMap { heard in heard.report.age.map { $0 + (now - heard.at) } } }
+
+    /// What this node knows of the cluster's backup; `nil` = it has never had one.
+    var status: NodeStatus.Backup? {
+        let place = heard?.report.place ?? context.map.backup
+        return place.isEmpty ? nil : NodeStatus.Backup(place: place, ageSeconds: age.map { $0.milliseconds / 1_000 })
+    }
+
+    private func hear(_ report: BackupReport) {
+        guard report.epoch == context.map.lineage.newest else { return }
+        let isBetter = report.age.map { new in age.map { new + Self.margin < $0 } ?? true } ?? false
+        if isBetter || status == nil || report.place == heard?.report.place { heard = (report, now) }
     }
 
     /// Serves the requests that the copy rate allows now. Call it in every tick.
@@ -50,7 +72,7 @@ final class BackupSource: NodePart {
     }
 
     private func read(_ request: BackupRequest, then: @escaping (BackupReply) -> Void) {
-        var reply = BackupReply(founding: context.map.founding, mapNumber: context.map.number)
+        var reply = BackupReply(context.map)
         func respond(_ bytes: Slab) {
             reply.bytes = bytes
             then(reply)
@@ -60,6 +82,7 @@ final class BackupSource: NodePart {
             group.raft.halted == nil
         else { return then(reply) }
         reply.applied = group.appliedEnd
+        reply.lacksRuns = group.clearing?.missingRunRecords ?? 0 > 0
         reply.isCurrent = group.raft.leaderIsLive && group.catchUp.isLevel(applied: group.applied, now: now)
         switch request.part {
         case .base: respond(replicas.base(of: group)?.slab ?? .empty)
@@ -90,10 +113,13 @@ extension Replicas {
             base.first = min(max(opening, gap.through.next), later.next)
         }
         guard let shard = group.clearing else { return base }
-        guard shard.missingRunRecords == 0, shard.hasTriedBackfill || missingEntries(of: shard).isEmpty else {
-            return nil
+        let isWhole = shard.missingRunRecords == 0 && (shard.hasTriedBackfill || missingEntries(of: shard).isEmpty)
+        guard isWhole || hasGivenUpPast(shard) else { return nil }
+        // The chain of digests that proves a sorted run ends at a gap.
+        base.runs = [shard.idRuns, shard.refundRuns].flatMap { runs in
+            let first = runs.gaps(below: shard.ledger.border).last?.upperBound ?? .zero
+            return runs.soundNames.filter { $0.ordinals.lowerBound >= first }
         }
-        base.runs = shard.idRuns.soundNames + shard.refundRuns.soundNames
         return base.runs.count <= BackupBase.maximumRuns ? base : nil
     }
 

@@ -23,7 +23,8 @@ extension Copies {
         for group in replicas.groups.all {
             guard let hole = replicas.log.holes(of: group.shard).first else { continue }
             let reachable = replicas.reachableMembers(of: group)
-            if group.memberNodes == [me.node], hole.through <= group.applied { pass(hole, group) }
+            let isAlone = group.memberNodes == [me.node] || group.raft.mayGoOnAlone
+            if isAlone, hole.through <= group.applied { pass(hole, group) }
             guard !reachable.isEmpty else { continue }
             requestRepair(of: group, hole, of: reachable[Int(context.random.below(UInt64(reachable.count)))])
         }

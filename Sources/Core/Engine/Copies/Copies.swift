@@ -42,6 +42,7 @@ final class Copies: NodePart {
         snapshotSender.watch()
         snapshotReceiver.watch()
         backfill.watch()
+        replicas.watchShortages()
         replicas.expireSegments(snapshot: snapshotSender.position)
     }
 

@@ -57,7 +57,7 @@ final class RestoreTarget: NodePart {
             snapshotReceiver.receive(chunk, bytes, from: me, ReplyAddress.nobody.connection)
         case .entries(let index):
             let entries = try Piece.entries(in: request.bytes, after: index, term: request.term)
-            if index == group.raft.commit {
+            if index == group.raft.commit, group.raft.holeIndex == nil {
                 replicas.raft(of: group) { $0.restore(entries, &$1) }
             } else if let gap = gap(in: group, request), gap.from == index.next {
                 replicas.log.appendRepair(entries.filter { gap.contains($0.index) }, shard: group.shard)
@@ -71,8 +71,8 @@ final class RestoreTarget: NodePart {
 
     /// The replica that waits for this restore. If there is none, the request is refused.
     private func replica(for request: RestoreRequest, _ address: ReplyAddress) -> Group? {
-        let shard = request.end.shard
-        let group = replicas.groups[request.end.shard]
+        let shard = request.stretch.end.shard
+        let group = replicas.groups[shard]
         if phase != .running || replicas.isDiskFull {
             replicas.refuse(address, shard: .directory, replicas.isDiskFull ? .diskFull : .unavailable)
         } else if request.node != me.node || request.epoch != context.map.epoch
@@ -102,15 +102,32 @@ final class RestoreTarget: NodePart {
     /// `.base` = the replica is busy; `nil` = it has everything.
     private func wanted(by group: Group, _ session: Session) -> BackupPart? {
         let base = session.request.base
-        guard group.applied >= group.commit, replicas.isLogBegun(of: group),
+        let stretch = session.request.stretch
+        let hasHole = group.raft.holeIndex != nil
+        let isSynced = replicas.log.syncedThrough >= session.written
+        guard hasHole ? isSynced : group.applied >= group.commit, replicas.isLogBegun(of: group),
             replicas.unsyncedBytes < Limits.maximumUnsyncedBytes / 2
         else { return .base }
-        if group.applied < base.checkpoint {
+        let own = replicas.readableEnd(of: group)
+        let isShared = replicas.shares(stretch.end, group)
+        let connects = replicas.connects(group, at: own, to: stretch)
+        guard stretch.hasBase || connects, isShared || own.isBehind(stretch.end) else { return nil }
+        if hasHole {
+            if let gap = gap(in: group, session.request) { return .entries(after: gap.from.previous) }
+            // The backup goes further, so it takes the place of the hole and of all after it.
+            if !isShared { replicas.endLogAtHole(of: group) }
+            if !isShared || replicas.log.holes(of: group.shard).isEmpty { return .base }
+        }
+        if group.applied < base.checkpoint, !connects || own.index == .zero {
             let offset = snapshotReceiver.wantedOffset(of: group.shard, at: base.checkpoint)
             return offset.map { .checkpoint(base.checkpoint, offset: $0) } ?? .base
         }
-        if group.applied < session.request.end.index { return .entries(after: group.applied) }
-        guard replicas.log.syncedThrough >= session.written else { return .base }
+        if !hasHole, group.applied < stretch.start.index {
+            replicas.raft(of: group) { $0.restoreCommit(through: stretch.start.index, &$1) }
+            return .base
+        }
+        if !hasHole, group.applied < stretch.end.index { return .entries(after: group.applied) }
+        guard isSynced else { return .base }
         if let gap = gap(in: group, session.request) { return .entries(after: gap.from.previous) }
         guard let shard = group.clearing else { return nil }
         for kind in RunKind.allCases { shard.runs(kind).adopt(base.runs) }
@@ -122,11 +139,14 @@ final class RestoreTarget: NodePart {
         return .run(repair.name, offset: offset)
     }
 
-    /// The first entries of the kept days that lie before the log's start, and that the backup has.
+    /// The first entries that the backup has, and that lie in a hole or are missing before the log's start.
     private func gap(in group: Group, _ request: RestoreRequest) -> IndexRange? {
-        let first = request.base.first
-        return group.clearing.flatMap { replicas.missingEntries(of: $0).first { $0.through >= first } }
-            .map { IndexRange(from: max($0.from, first), through: $0.through) }
+        let stretch = request.stretch
+        guard replicas.shares(stretch.end, group) else { return nil }
+        let gaps = replicas.log.holes(of: group.shard) + (group.clearing.map(replicas.missingEntries) ?? [])
+        return gaps.lazy.map {
+            IndexRange(from: max($0.from, stretch.start.index.next), through: min($0.through, stretch.end.index))
+        }.first { $0.from <= $0.through }
     }
 }
 

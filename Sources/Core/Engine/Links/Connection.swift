@@ -20,6 +20,8 @@ final class Connection {
     /// The peer to which this node opened the connection; `nil` if the other side opened it.
     let dialled: NodeID?
     var kind = Kind.handshake
+    /// `Hello.process` of the other side.
+    var process: UInt64 = 0
     var decoder = FrameDecoder()
     /// When the frame began that has not arrived whole yet.
     var frameBegan: MonotonicTime?

@@ -15,6 +15,7 @@ final class Peer {
     /// When the last bytes arrived on an earlier connection.
     private var heardBefore: MonotonicTime?
     var redirects = Redirects()
+    var claimants = Claimants()
     /// The peer's replica id, while the peer is connected.
     private(set) var replica: ReplicaID?
     /// Small messages, such as heartbeats and acknowledgements. One frame carries them for all shards.

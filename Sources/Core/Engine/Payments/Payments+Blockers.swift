@@ -18,6 +18,12 @@ extension Payments {
         if group.awaitsDate(in: context) { return [replicas.clockAheadOfLog(of: group)] }
         var found = leader(of: shard).map(blockers) ?? []
         found += [replicas.forkBlocker(of: group), leader(of: shard)?.rulesBlocker].compactMap { $0 }
+        if shard.isDirectory, case let down = context.map.downShards, !down.isEmpty {
+            found.append(
+                Blocker(
+                    .shardLost, "no node has \(named(down)), so no window can settle",
+                    do: "suanpan cluster recover --backup DIR"))
+        }
         if let ahead = ledgerAheadMicros(of: group), ahead > Self.aheadTolerance {
             found.append(
                 Blocker(
@@ -35,10 +41,7 @@ extension Payments {
 
     private func blockers(of leader: ShardLeader) -> [Blocker] {
         let shard = leader.replica
-        func named(_ shards: [ShardID]) -> String {
-            (shards.count == 1 ? "shard " : "shards ") + shards.map(\.description).joined(separator: " ")
-        }
-        var found: [Blocker] = []
+        var found = leader.lossBlockers
         if leader.sequence.recordRoom < Limits.maximumRecords {
             found.append(Blocker(.ordinalsUsedUp, "no ordinals are left for payments", do: Blocker.newCluster))
         }
@@ -48,12 +51,7 @@ extension Payments {
                     .timeoutsStopped, "timeouts do not run, so money stays reserved",
                     do: replicas.isDiskFull ? "free space on node \(me.node)" : "suanpan cluster logs \(me.node)"))
         }
-        if shard.missingRunRecords > 0, replicas.peersWithAllRuns(of: shard.group).isEmpty {
-            found.append(
-                Blocker(
-                    .runsMissing, "runs are missing or damaged, so some old ids and refunds are unavailable",
-                    do: "start the other nodes of the shard, or restore the files"))
-        }
+        found += [pastBlocker(of: shard)].compactMap { $0 }
         if shard.areRunsBehind {
             found.append(
                 Blocker(
@@ -72,6 +70,25 @@ extension Payments {
                 Blocker(.windowNotClosing, "window \(window) cannot close without credits of \(awaited)", do: network))
         }
         return found
+    }
+
+    private func named(_ shards: [ShardID]) -> String {
+        (shards.count == 1 ? "shard " : "shards ") + shards.map(\.description).joined(separator: " ")
+    }
+
+    private func pastBlocker(of shard: ClearingShard) -> Blocker? {
+        let isGivenUp = replicas.hasGivenUpPast(shard)
+        if replicas.lacksForGood(shard), !isGivenUp {
+            return Blocker(
+                .runsMissing, "all replicas lack runs or old entries, so some old ids and subscribers wait",
+                do: "restore the files; or: suanpan cluster recover")
+        }
+        guard shard.missingRunRecords > 0, replicas.peersWithAllRuns(of: shard.group).isEmpty else { return nil }
+        return Blocker(
+            .runsMissing, "runs are missing or damaged, so some old ids and refunds are unavailable",
+            do: isGivenUp
+                ? "wait until their days have expired; or: suanpan cluster recover --backup DIR"
+                : "start the other nodes of the shard, or restore the files")
     }
 
     /// Whether a payment is long overdue, although this leader has had the time to end it.
@@ -95,7 +112,8 @@ extension Payments {
     func canDecide(_ shard: ClearingShard) -> Bool {
         let group = shard.group
         guard group.isReady, !replicas.isDiskFull, !shard.areRunsBehind, !shard.ledger.openDays.isEmpty,
-            now < shard.rules.paysUntil, group.mayStamp(in: context), stall(of: group) < .milliseconds(500)
+            now < shard.rules.paysUntil, group.mayStamp(in: context), stall(of: group) < .milliseconds(500),
+            leader(of: shard.shard)?.waitsAfterLoss != true
         else { return false }
         return Quorum.outcome(of: group.raft.membership) { voter in
             voter.node == me.node

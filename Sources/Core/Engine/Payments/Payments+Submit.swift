@@ -24,10 +24,10 @@ extension Payments {
                 reply, shard: submit.shard, refused.code, record: refused.record, message: refused.message)
         }
         if replicas.refusesForDate(reply, group) { return shard.availability.countRefused(submit.count, now: now) }
-        if now >= shard.rules.paysUntil, submit.debitsAnew {
+        if now >= shard.rules.paysUntil || leader.waitsAfterLoss, submit.debitsAnew {
             shard.availability.countRefused(submit.count, now: now)
-            return replicas.refuse(
-                reply, shard: submit.shard, .unavailable, message: "the shard waits for the directory")
+            let message = leader.lossBlockers.first?.why ?? "the shard waits for the directory"
+            return replicas.refuse(reply, shard: submit.shard, .unavailable, message: message)
         }
         let account = connection.account
         guard shard.queue.hasRoom(for: submit.count, of: account),
@@ -79,7 +79,7 @@ extension Payments {
         let horizon = leader.sequence.horizon
         search.horizon = horizon
         let facts = shard.ledger.facts(for: records, horizon: horizon) { search.find($0, $1, in: $2) }
-        guard !search.isUnreadable else { return refuseUnreadable(request, of: shard) }
+        guard !search.isUnreadable else { return refuseUnreadable(request, Slab(copying: records), search) }
         guard !search.needsDisk else { return readPages(for: request, Slab(copying: records), search) }
         leader.open.add(request, records: records, facts: facts)
         leader.queuedRecords += request.count
@@ -92,7 +92,7 @@ extension Payments {
     private func readPages(for request: PendingRequest, _ records: Slab, _ search: RunSearch) {
         pageReads.read(search, for: request) { [unowned self] search in
             let shard = search.shard
-            guard !search.isUnreadable else { return refuseUnreadable(request, of: shard) }
+            guard !search.isUnreadable else { return refuseUnreadable(request, records, search) }
             guard let leader = leader(of: shard.shard), phase == .running, !replicas.isDiskFull else {
                 return refuseQueued(request, of: shard, .notLeader)
             }
@@ -100,19 +100,32 @@ extension Payments {
         }
     }
 
-    private func refuseUnreadable(_ request: PendingRequest, of shard: ClearingShard) {
+    /// If the run was given up, the refusal names a record that needs it. The client then sends the others again.
+    @inline(never)
+    private func refuseUnreadable(_ request: PendingRequest, _ records: Slab, _ search: RunSearch) {
+        defer { withExtendedLifetime(records) {} }
         RareEvent.runUnavailable.happened()
+        let shard = search.shard
+        func needsRun(_ slot: Int) -> Bool {
+            let bytes = records.bytes.dropFirst(slot * Instruction.size).prefix(Instruction.size)
+            let record = UnsafeRawBufferPointer(rebasing: bytes)
+            return search.fails { _ = shard.ledger.facts(for: record, horizon: search.horizon ?? .zero, in: $0) }
+        }
+        if replicas.hasGivenUpPast(shard), let record = (0..<request.count).first(where: needsRun) {
+            return refuseQueued(request, of: shard, .unavailableForGood, record: record)
+        }
         refuseQueued(request, of: shard, .unavailable, "a run with older ids or refunds cannot be read on this replica")
     }
 
     /// Refuses a request that has its share of the limits, but is in no entry.
     private func refuseQueued(
-        _ request: PendingRequest, of shard: ClearingShard, _ code: RefusalCode, _ message: String = ""
+        _ request: PendingRequest, of shard: ClearingShard, _ code: RefusalCode, _ message: String = "",
+        record: Int? = nil
     ) {
-        if code != .notLeader { shard.availability.countRefused(request.count, now: now) }
+        if code != .notLeader { shard.availability.countRefused(record == nil ? request.count : 1, now: now) }
         shard.dequeue(request)
         links.release(request)
-        replicas.refuse(request.reply, shard: shard.shard, code, message: message)
+        replicas.refuse(request.reply, shard: shard.shard, code, record: record, message: message)
     }
 
     /// Checks each record without looking at the ledger. If one record is wrong, the whole request is refused, and none
@@ -168,7 +181,9 @@ extension Payments {
 
 extension Submit {
     /// Whether a record is a new payment or withdrawal.
-    fileprivate var debitsAnew: Bool { (0..<count).contains { self[$0].act == .payment && self[$0].kind != .deposit } }
+    fileprivate var debitsAnew: Bool {
+        (0..<count).contains { self[$0].act == .payment && self[$0].kind != .deposit && !self[$0].isPaidOut }
+    }
 
     /// Whether all records are responses or cancellations, so that the request begins no work.
     fileprivate var onlyEndsPayments: Bool { (0..<count).allSatisfy { self[$0].act?.isEnd == true } }

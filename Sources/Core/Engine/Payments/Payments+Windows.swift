@@ -37,7 +37,7 @@ extension Payments {
         let ledger = directory.ledger
         let result = ledger.reply(to: request.operation)
         guard let operation = request.operation, result == .done else {
-            return links.send(ledger.windowReply(result), to: reply)
+            return links.send(ledger.windowReply(result).named(by: context.map), to: reply)
         }
         guard logCommand(for: reply, { $0.add(operation) }) else { return }
         context.emit(.operation, ["operator": connection.authority.summary, "command": "\(operation)"])

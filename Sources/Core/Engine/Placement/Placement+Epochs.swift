@@ -24,20 +24,11 @@ extension Placement {
                 offer(first)
             }
             // Another operator may have begun this epoch, or a later one.
-            if first.epoch == context.map.epoch, first.recovery == context.map.recovery {
+            if first.lineage == context.map.lineage {
                 request.leads.forEach(recoverUnsafely)
             }
         }
-        let described = replicas.groups.all.map { group in
-            RecoveryReply.Replica(
-                end: LogEnd(
-                    group.shard, index: group.raft.lastIndex, term: group.raft.lastTerm,
-                    ledgerTime: group.lastLedgerTime),
-                isUsable: group.raft.isRecoverable, leads: group.isReady, epoch: group.ledger.epoch,
-                voters: group.raft.membership.voters,
-                applied: group.clearing?.ledger.nextOrdinal ?? Ordinal(replicas.directory?.ledger.version.rawValue ?? 0)
-            )
-        }
+        let described = replicas.groups.all.map { describe($0, with: request.saved) }
         var message = RecoveryReply(me, map: context.map, replicas: described)
         // One against one, neither side has halted.
         let undecided = replicas.groups.all.filter {
@@ -47,13 +38,36 @@ extension Placement {
         links.send(message, to: reply)
     }
 
+    private func describe(_ group: Group, with saved: [SavedStretch]) -> RecoveryReply.Replica {
+        var replica = RecoveryReply.Replica(
+            end: replicas.readableEnd(of: group), isUsable: group.raft.isRecoverable, leads: group.isReady,
+            epoch: group.ledger.epoch, voters: group.raft.membership.voters,
+            applied: group.clearing?.ledger.nextOrdinal ?? Ordinal(replicas.directory?.ledger.version.rawValue ?? 0))
+        let mended = replicas.end(of: group, mendedWith: saved)
+        replica.lastIndex = group.raft.lastIndex
+        replica.mended = mended ?? .blank
+        replica.mayHaveLostEnd = group.raft.mayHaveLostEnd
+        guard let shard = group.clearing else { return replica }
+        replica.missing = replicas.missingPast(of: shard)
+        replica.isStuck = replicas.lacksForGood(shard) && (mended != nil || !replicas.hasGivenUpPast(shard))
+        return replica
+    }
+
     private func recoverUnsafely(_ shard: ShardID) {
-        guard let group = replicas.groups[shard], replicas.raft(of: group, { $0.recoverUnsafely(&$1) }) else { return }
+        guard let group = replicas.groups[shard], let loss = context.map.losses.last(where: { $0.shard == shard }),
+            !loss.isDown
+        else { return }
+        // A hole that was found after the preview would cost more than the operator has accepted.
+        guard replicas.readableEnd(of: group).index >= loss.kept else { return }
+        replicas.endLogAtHole(of: group)
+        guard replicas.raft(of: group, { $0.recoverUnsafely(&$1) }) else { return }
         context.emit(.unsafeRecovery, of: shard, ["entries": "\(group.raft.lastIndex)"])
     }
 
     /// Stops the node if a map's recovery has given this disk up. Nothing is written any more.
     func isAdmitted(by new: ClusterMap) -> Bool {
+        // The recovery of another history decides nothing about this disk.
+        guard new.lineage.continues(context.newestMap.lineage) else { return false }
         if new.admits(me, from: context.map.epoch) { return true }
         context.fail(
             configuration: true,
@@ -64,7 +78,7 @@ extension Placement {
 
     /// The new map is durable. Nothing that was heard before counts any more: it may be of a history that is lost.
     func enterEpoch() {
-        context.emit(.epochBegins, ["epoch": "\(context.map.epoch)"])
+        context.emit(.epochBegins, ["epoch": "\(context.map.lineage.newest)"])
         for group in replicas.groups.all { replicas.enterEpoch(group) }
         for connection in links.connections.all where !connection.isClosing {
             // Its other side learns of the epoch from the next hello.

@@ -37,6 +37,7 @@ extension Placement {
         func connected(_ node: NodeID) -> ReplicaID? { links.peer(node)?.replica }
         func propose(_ changes: [MembershipChange]) -> Bool {
             changes.contains { change in
+                if givesOneMachineAQuorum(change, in: group) { return false }
                 guard case .accepted = replicas.raft(of: group, { $0.propose(membership: change, &$1) }) else {
                     return false
                 }
@@ -61,6 +62,21 @@ extension Placement {
             if propose(unwanted.map { .remove($0) }) { return }
         }
         _ = propose(members.learners.filter { isReady($0, group) }.map { .promote($0) })
+    }
+
+    /// While a replica moves between two nodes of one machine, both vote for a moment. If the shard also lacks another
+    /// voter, these two could commit what no other machine has. Such a change waits for the other steps.
+    private func givesOneMachineAQuorum(_ change: MembershipChange, in group: Group) -> Bool {
+        let before = group.raft.membership.voters
+        var after = before
+        if case .promote(let replica) = change { after.append(replica) }
+        if case .remove(let replica) = change { after.removeAll { $0 == replica } }
+        func sites(_ voters: [ReplicaID]) -> [TopologyNode] { voters.compactMap { context.map.topology.node($0.node) } }
+        let nodes = sites(after)
+        // One of two voters of a machine may always go. Otherwise two such pairs would block each other.
+        let keepsMachines = after.count <= before.count && nodes.machineCount == sites(before).machineCount
+        guard group.wanted.count > 1, !keepsMachines else { return false }
+        return nodes.contains { nodes.count(where: $0.sharesMachine) > max(1, after.count / 2) }
     }
 
     /// A transfer holds up payments for a moment. So after each try, the leader waits longer.

@@ -24,14 +24,9 @@ extension Placement {
         switch operation {
         case .transferLeadership(_, let node): group.isLeader ? transferLeadership(of: group, to: node) : nil
         case .confirmDate(_, let today): group.isReady ? replicas.confirm(today, for: group) : nil
-        case .payWithoutDirectory: group.isReady ? payWithoutDirectory(group) : nil
+        case .resumePayments(let shard, let epoch, let reason):
+            shard.isDirectory ? OperateReply(.done) : payments.leader(of: shard)?.resume(reason, in: epoch)
         }
-    }
-
-    private func payWithoutDirectory(_ group: Group) -> OperateReply {
-        guard let shard = group.clearing, now >= shard.rules.paysUntil else { return OperateReply(.done) }
-        shard.rules.paysUntil = now + RulesWatch.absence
-        return OperateReply(.started)
     }
 
     private func transferLeadership(of group: Group, to node: NodeID?) -> OperateReply {

@@ -56,6 +56,12 @@ extension Placement {
             if propose(map) { context.emit(.mapPlanned, ["change": "record a fork"]) }
             return
         }
+        if let place = copies.backupSource.status?.place, place != map.backup, place != context.map.backup {
+            var next = map
+            next.number += 1
+            next.backup = place
+            if propose(next) { return context.emit(.mapPlanned, ["change": "record the backup in \(place)"]) }
+        }
         guard balancesLeaders || map.wantsRebalance || !map.leaving.isEmpty || !deadNodes.isEmpty else { return }
         if balancesLeaders { leadersBalancedAt = now }
         guard let change = Planner(self.census).next(balancesLeaders: balancesLeaders),
@@ -107,9 +113,8 @@ extension Placement {
         guard mayPropose() else { return links.dismiss(connection) }
         let census = self.census
         var map = census.map
-        guard map.topology.node(node) != nil, map.shards(of: node).allSatisfy({ census.leader(of: $0) != nil }) else {
-            return links.dismiss(connection)
-        }
+        let areLed = map.shards(of: node).allSatisfy { census.leader(of: $0) != nil || map.isDown($0) }
+        guard map.topology.node(node) != nil, areLed else { return links.dismiss(connection) }
         // After a loss of the directory, a shard may have a voter that the map does not know.
         let used = census.reports.flatMap(\.replicas).flatMap(\.voters).filter { $0.node == node }
         let last = used.map(\.incarnation).reduce(map.incarnation(of: node), max)

@@ -21,6 +21,7 @@ extension Replicas {
         group.waitingCheckpoint = (group.head, content)
         group.clearing?.checkpointBytes = content.sections.joined().reduce(0) { $0 + $1.count }
         group.checkpointSegment = log.lastAddress.segment
+        group.checkpointDay = context.today
         guard isCompared else { return }
         let hash = group.ledger.hashKey.hash(content.state)
         let state = StateHash(shard: group.shard, index: group.applied, chain: group.head.chain, hash: hash)
@@ -106,7 +107,8 @@ extension Replicas {
     }
 
     /// Takes checkpoints of groups with little work. Such groups write too few bytes to reach a checkpoint by
-    /// themselves, and their old checkpoints would keep old segments on the disk.
+    /// themselves, and their old checkpoints would keep old segments on the disk. They would also keep the old files of
+    /// a backup, so a cluster that has one takes a checkpoint of every group each day.
     ///
     /// If a group has no work at all, its leader first proposes an empty entry, because a new checkpoint needs a new
     /// index. The log needs this new checkpoint, because it deletes only segments from before the second newest
@@ -122,7 +124,9 @@ extension Replicas {
         for offset in groups.all.indices {
             let position = (first + offset) % groups.all.count
             let group = groups.all[position]
-            guard active >= group.checkpointSegment + context.configuration.checkpointLagSegments else { continue }
+            let keepsSegments = active >= group.checkpointSegment + context.configuration.checkpointLagSegments
+            let keepsBackupFiles = !context.map.backup.isEmpty && group.checkpointDay != context.today
+            guard keepsSegments || keepsBackupFiles else { continue }
             guard encodedBytes < Self.encodedBytesAtOnce else { return nextLaggard = position }
             if group.isReady, group.applied == group.raft.lastIndex,
                 group.applied == log.checkpoints(of: group.shard).first?.index

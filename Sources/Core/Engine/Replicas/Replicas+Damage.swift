@@ -8,6 +8,7 @@ extension Replicas {
         context.emit(
             .damagedRecords, of: shard,
             ["from": "\(from)", "through": "\(through)", "file": "\(file)", "offset": "\(offset)"])
+        if from <= through { groups[shard]?.clearing?.hasTriedBackfill = false }
         guard let group = groups[shard], from <= through, log.holes(of: shard).contains(where: { $0.from <= through })
         else { return }
         if leaveToBackfill(through: through, of: group) { return }

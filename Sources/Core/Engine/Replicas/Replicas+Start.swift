@@ -78,6 +78,7 @@ extension Replicas {
                 runs: runs)
             saveFence(of: group)
             group.checkpointSegment = log.lastAddress.segment
+            group.checkpointDay = context.today
             group.clearing?.queue = Shares(limit: context.configuration.shardQueueRecords)
             groups.add(group)
             haltIfForked(group)

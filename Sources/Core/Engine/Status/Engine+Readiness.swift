@@ -11,6 +11,7 @@ extension Engine {
         if let reason = asleep.compactMap(notVoting).first { return ["\(reason.why); do: \(reason.advice)"] }
         if !asleep.isEmpty { return ["it is getting new replicas; do: wait"] }
         let reasons = replicas.groups.all.filter { !$0.isLeftOver }.compactMap { group -> String? in
+            if context.map.isDown(group.shard) { return nil }
             let name = "\(group.shard.isDirectory ? "" : "shard ")\(group.shard)"
             if let notVoting = notVoting(group.shard) { return "\(name): \(notVoting.why); do: \(notVoting.advice)" }
             // If no peer has the runs, waiting would not help.

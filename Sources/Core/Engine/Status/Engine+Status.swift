@@ -18,7 +18,7 @@ extension Engine {
         if replicas.wants(shard), placement.barred.contains(shard) {
             return NodeStatus.NotVoting("its disk knows entries that the shard has lost", do: anew)
         }
-        guard let group = replicas.groups[shard], !group.isLeftOver else { return nil }
+        guard let group = replicas.groups[shard], !group.isLeftOver, !context.map.isDown(shard) else { return nil }
         let fence = group.raft.fence
         if let contradiction = replicas.contradiction(in: group) { return contradiction }
         if links.peers.count(where: \.hasOtherTopology) * 2 > links.peers.count {
@@ -72,6 +72,11 @@ extension Engine {
             return NodeStatus.NotVoting("the end of its log may be lost", do: "wait until a leader has recovered it")
         }
         return nil
+    }
+
+    /// The peers that have another history than this node, or that run on two machines.
+    package var splits: [NodeStatus.Split] {
+        links.peers.compactMap { $0.claimants.split(of: $0.node, from: context.map.lineage, now: now) }
     }
 
     /// The current state hashes of all groups, to compare replicas. O(state).
@@ -214,6 +219,7 @@ extension Engine {
     package var scrubber: Scrubber { replicas.scrubber }
     package var freeBytes: UInt64? { replicas.freeBytes }
     package var forks: [ClusterMap.Fork] { replicas.forks }
+    package var backup: NodeStatus.Backup? { copies.backupSource.status }
     package var windows: WindowState { payments.windows }
     package func blockers(of shard: ShardID) -> [Blocker] { payments.blockers(of: shard) }
     package func isStalled(_ shard: ShardID) -> Bool { payments.isStalled(shard) }

@@ -8,6 +8,7 @@ package enum SectionType: UInt16, Sendable, CaseIterable {
     case directoryUpdate = 3
     case openDay = 4
     case closeDay = 5
+    case resume = 6
     // The types from 16 on are only in group 0, the directory.
     /// A `DirectoryChangeRequest`, which is applied completely or not at all.
     case directoryChange = 16
@@ -26,10 +27,11 @@ package enum EntryGroup: Hashable, Sendable {
     case directory
 }
 
-/// An event of the calendar that is written to the log.
+/// An event that is written to the log: one of the calendar, or the end of the wait after a disaster recovery.
 package enum Marker: Hashable, Sendable {
     case openDay(BusinessDay)
     case closeDay(BusinessDay)
+    case resume(ResumeReason)
 }
 
 package enum EntrySection: Hashable, Sendable {
@@ -49,7 +51,7 @@ package enum EntrySection: Hashable, Sendable {
         case .creditBatch: self = .creditBatch(try CreditBatch(decoding: body, key: key))
         case .creditConfirmation: self = .creditConfirmation(try CreditConfirmation.decode(body))
         case .directoryUpdate: self = .directoryUpdate(try DirectoryUpdate.decode(body))
-        case .openDay, .closeDay: self = .marker(try Marker(type: type, body: body))
+        case .openDay, .closeDay, .resume: self = .marker(try Marker(type: type, body: body))
         case .directoryChange: self = .directoryChange(try DirectoryChangeRequest.decode(body).changes)
         case .secret:
             let secret = try ClusterSecret.decode(body)
@@ -76,13 +78,15 @@ extension Marker {
         switch self {
         case .openDay: .openDay
         case .closeDay: .closeDay
+        case .resume: .resume
         }
     }
 
-    /// Writes the day as a number of 64 bits.
+    /// Writes the day or the reason as a number of 64 bits.
     func encode(into writer: inout WireWriter) {
         switch self {
         case .openDay(let day), .closeDay(let day): writer.u64(UInt64(day.rawValue))
+        case .resume(let reason): writer.u64(UInt64(reason.rawValue))
         }
     }
 
@@ -90,6 +94,13 @@ extension Marker {
         var reader = WireReader(body)
         let value = try reader.u64()
         try reader.expectEnd()
+        if type == .resume {
+            guard let reason = ResumeReason(rawValue: UInt8(clamping: value)) else {
+                throw .invalid(field: "reason to resume", value: value)
+            }
+            self = .resume(reason)
+            return
+        }
         guard let number = UInt16(exactly: value) else { throw .invalid(field: "business day", value: value) }
         self = type == .openDay ? .openDay(BusinessDay(number)) : .closeDay(BusinessDay(number))
     }

@@ -15,6 +15,8 @@ package struct EpochStart: WireStruct, Hashable {
     package var ledgerTime = WallTime.zero
     /// The open window of the epoch's first entry.
     package var window = WindowID.zero
+    /// The bits of each `ResumeReason` that was logged in the epoch.
+    var resumed: UInt8 = 0
 
     package static let blank = EpochStart()
 
@@ -23,6 +25,7 @@ package struct EpochStart: WireStruct, Hashable {
         try coder.field(&nextOrdinal)
         try coder.field(&ledgerTime)
         try coder.field(&window)
+        try coder.field(&resumed)
     }
 }
 
@@ -39,6 +42,11 @@ extension ShardLedger {
         let next = epochStarts.first { $0.epoch > old }
         guard earlier.epoch == old, let next else { return earlier }
         return next
+    }
+
+    /// The last epoch in which payments were resumed for this reason; 0 = they never were.
+    package func lastResumed(_ reason: ResumeReason) -> Epoch {
+        epochStarts.last { $0.resumed & reason.rawValue != 0 }?.epoch ?? .zero
     }
 
     /// Called before anything of the entry is applied.

@@ -29,6 +29,15 @@ extension ShardLedger {
         }
     }
 
+    /// The business days, ascending, for whose ids or refunds a look-up may need the sorted runs of these ordinals.
+    package func businessDays(needing kind: RunKind, in gaps: [Range<Ordinal>]) -> [BusinessDay] {
+        switch kind {
+        case .ids:
+            (closedDays + days).filter { day in gaps.contains { $0.overlaps(day.ordinals) } }.map(\.day).sorted()
+        case .refunds: products.refunds.days(withRowsBelow: gaps.last?.upperBound ?? .zero)
+        }
+    }
+
     /// The ordinal at which the earliest open day began.
     package var firstOfOpenDays: Ordinal { days.first?.ordinals.lowerBound ?? nextOrdinal }
 

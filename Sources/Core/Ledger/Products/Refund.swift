@@ -65,6 +65,12 @@ struct RefundSums {
 
     var firstKept: Ordinal? { openings.first?.ordinal }
 
+    /// The days whose payments can be refunded now, and can have a row that was changed before this ordinal.
+    func days(withRowsBelow end: Ordinal) -> [BusinessDay] {
+        let days = openings.map(\.day) + openings.suffix(1).map(\.day.next)
+        return days.filter { firstOrdinal(of: $0) ?? end < end }
+    }
+
     mutating func dayOpened(_ day: BusinessDay, at ordinal: Ordinal) {
         openings.append((day, ordinal))
         openings.removeAll { Int(day.rawValue) - Int($0.day.rawValue) > keptDays }

@@ -40,10 +40,11 @@ struct WindowBook: WireStruct {
     /// The result that an operation would have now.
     func result(of operation: WindowOperation) -> WindowReply.Result {
         switch operation {
-        case .cutOff(let window):
+        case .cutOff(let window), .cutOffDifference(let window):
             if window <= windows.open { return .done }
             guard window == windows.open.next else { return .notNext }
-            let most = settledEpoch < epoch ? Limits.windowsAfterLoss : Limits.unsettledWindows
+            let isDifference = settledEpoch < epoch && operation == .cutOffDifference(window)
+            let most = isDifference ? Limits.windowsAfterLoss : Limits.unsettledWindows
             return unsettled < most ? .done : .backlog
         case .settled(let window, let digest, let epoch):
             guard epoch == self.epoch else { return .otherEpoch }
@@ -61,7 +62,8 @@ struct WindowBook: WireStruct {
         let result = result(of: operation)
         guard result == .done else { return result }
         switch operation {
-        case .cutOff(let window) where window > windows.open:
+        case .cutOff(let window), .cutOffDifference(let window):
+            guard window > windows.open else { break }
             windows.open = window
             cutOffAt = time
         case .settled(let window, let new, _) where window > windows.settled:
@@ -69,7 +71,7 @@ struct WindowBook: WireStruct {
             digest = new
             settledEpoch = epoch
         case .schedule(let seconds): scheduleSeconds = seconds
-        case .cutOff, .settled: break
+        case .settled: break
         }
         return result
     }

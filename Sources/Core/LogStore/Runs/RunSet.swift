@@ -87,6 +87,11 @@ package final class RunSet {
         gaps.reduce(0) { $0 + min($1.upperBound, border).rawValue - min($1.lowerBound, border).rawValue }
     }
 
+    /// The kept ordinals below the border that no sound run covers, ascending.
+    package func gaps(below border: Ordinal) -> [Range<Ordinal>] {
+        gaps.map { $0.clamped(to: .zero..<border) }.filter { !$0.isEmpty }
+    }
+
     /// The level of a run; `nil` if no level has such a run.
     private func level(of name: RunName) -> Int? {
         (0..<options.levels).first { name.span == span(ofLevel: $0) && name.from.rawValue % UInt64(name.span) == 0 }

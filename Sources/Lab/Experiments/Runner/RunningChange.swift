@@ -72,6 +72,7 @@ struct RunningChange {
     private static func recover(_ workspace: Workspace, from backup: String?, _ shared: Shared) async throws -> Int {
         var recoverer = Recoverer(workspace.admin)
         recoverer.backup = backup
+        recoverer.skipsBackup = backup == nil
         let plan = try await recoverer.run { _ in shared.state.withLock { $0.added = [] } }
         guard plan != nil else { throw Failure(.experiment, "every shard has a leader: there is nothing to recover") }
         var settler = Settler(workspace.admin)

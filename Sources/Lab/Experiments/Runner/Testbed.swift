@@ -50,7 +50,8 @@ package struct Testbed: Sendable {
         let cpus = cpus ?? shape.cpus
         if let cpus { try CPULimits.check(cpus: cpus) }
         var plan = try TopologyPlan(
-            nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, sites: shape.sites)
+            nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, sites: shape.sites,
+            nodesPerMachine: shape.nodesPerMachine ?? 1)
         if let latency = shape.latency {
             let cities = Set(plan.nodes.map(\.city)).sorted()
             plan.distances = cities.flatMap { from in

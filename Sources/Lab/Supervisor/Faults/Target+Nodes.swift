@@ -33,6 +33,8 @@ extension Target {
                 throw .usage("there is no site '\(name)': sites are \(sites.map(\.dataCentre).joined(separator: ", "))")
             }
             return nodes.map(\.id)
+        case .machine(let name):
+            return try NodeID.onMachine(name, among: status.nodes.map { ($0.id, $0.machineName) })
         case .leader(let shard):
             return [try status.ledGroup(shard).leader]
         case .follower(let shard):

@@ -15,6 +15,8 @@ package enum MapChange: Hashable, Sendable {
     /// Starts a rebalance, or cancels it.
     case rebalance(Bool)
     case deadAfter(seconds: UInt32)
+    /// The last step of `Admin.readdress`.
+    case readdress([TopologyNode])
 }
 
 /// A change of the map, and what will follow from it. Nothing has been done yet.
@@ -67,8 +69,7 @@ extension MapEdit {
     func isContained(in census: Census) -> Bool {
         let map = census.map
         return switch self {
-        case .add(let nodes, _): nodes.allSatisfy(map.topology.nodes.contains)
-        case .readdress(let node): map.topology.nodes.contains(node)
+        case .add(let nodes, _), .readdress(let nodes): nodes.allSatisfy(map.topology.nodes.contains)
         case .decommission(let nodes): nodes.allSatisfy { map.leaving.contains($0) || map.topology.node($0) == nil }
         case .keep(let nodes): nodes.allSatisfy { !map.leaving.contains($0) && map.topology.node($0) != nil }
         // A rebalance without moves is over at once.

@@ -81,6 +81,9 @@ package struct MapEditor: Sendable {
             edit = .rebalance(isWanted)
             if map.wantsRebalance == isWanted { return plan(edit) }
         case .deadAfter(let seconds): edit = .deadAfter(seconds: seconds)
+        case .readdress(let nodes):
+            edit = .readdress(nodes)
+            if edit.isContained(in: census) { return plan(edit) }
         }
         do throws(MapEditError) {
             return plan(edit, try census.applying(edit).preview)

@@ -13,7 +13,15 @@ extension Workspace {
         let dropped = try state().dropped
         let used = map.incarnations.map(\.node) + dropped
         var added: [TopologyNode] = []
-        for new in wanted {
+        for var new in wanted {
+            let neighbour = topology.nodes.first { node in
+                new.machine.map { $0 == node.machineName } ?? (node.address == new.address && !topology.isOneMachine)
+            }
+            if let neighbour {
+                new.machine = neighbour.machineName
+                new.city = new.city ?? neighbour.city
+                new.dataCentre = new.dataCentre ?? neighbour.dataCentre
+            }
             let known = topology.nodes.map(\.id) + used
             let prepared = nodesWithFolder.filter { !known.contains($0) }.first { isPrepared($0, as: new) }
             let highest = (known + nodesWithFolder).map(\.rawValue).max() ?? 0
@@ -24,23 +32,28 @@ extension Workspace {
                 throw MapEditor.refusal("node \(id) exists, at \(same.address):\(same.port): choose another id")
             }
             let site = try topology.site(for: new, without: map.leaving)
-            let node =
+            var node =
                 if let address = new.address {
-                    try nodeElsewhere(id, site, address: address, port: new.port, in: topology)
+                    try nodeElsewhere(id, site, address: address, port: new.port, machine: new.machine, in: topology)
                 } else {
                     try nodeHere(id, site, in: topology, ports: ports)
                 }
+            node.machine = new.machine
             topology.nodes.append(node)
             added.append(node)
         }
-        // The workspace must be able to read the topology that it writes.
+        try requireReadable(topology)
+        return added
+    }
+
+    /// The workspace must be able to read the topology that it writes.
+    func requireReadable(_ topology: ClusterTopology) throws(Failure) {
         do {
             _ = try TopologyFile.plan(text: TopologyFile.text(topology.withUsedDistances), file: topologyFile)
         } catch {
             throw MapEditor.refusal(error.problem)
         }
         if let conflict = topology.portConflict { throw MapEditor.refusal("\(conflict): choose another address") }
-        return added
     }
 
     private func isPrepared(_ node: NodeID, as new: NewNode) -> Bool {
@@ -56,10 +69,12 @@ extension Workspace {
     private static func addressNote(_ address: String) -> String { "# Other nodes reach it at \(address).\n" }
 
     private func nodeElsewhere(
-        _ id: NodeID, _ site: Site, address: String, port: UInt16?, in topology: ClusterTopology
+        _ id: NodeID, _ site: Site, address: String, port: UInt16?, machine: String?, in topology: ClusterTopology
     ) throws -> TopologyNode {
         let file = try? NodeFile(path: nodeFile(id))
-        let neighbours = topology.nodes.filter { $0.address == address || topology.isOneMachine }
+        let neighbours = topology.nodes.filter {
+            $0.address == address || $0.machineName == machine || topology.isOneMachine
+        }
         let taken = neighbours.flatMap { [$0.port, $0.adminPort] }
         func free(from first: UInt16, _ other: UInt16?) -> UInt16 {
             (first ... .max).first { !taken.contains($0) && $0 != other } ?? first
@@ -155,5 +170,17 @@ extension ClusterTopology {
         let number = places.first { $0.site == site }?.number ?? (1...254).first { !places.map(\.number).contains($0) }!
         let host = (1...254).first { host in !places.contains { $0.number == number && $0.host == host } }!
         return "127.77.\(number).\(host)"
+    }
+}
+
+extension NodeID {
+    /// The nodes of `machine:NAME`. The list is never empty.
+    package static func onMachine(
+        _ name: String, among nodes: [(id: NodeID, machine: String)]
+    ) throws(Failure) -> [NodeID] {
+        let found = nodes.filter { $0.machine == name }.map(\.id)
+        guard found.isEmpty else { return found }
+        let names = Set(nodes.map(\.machine)).sorted().joined(separator: ", ")
+        throw .usage("there is no machine '\(name)': machines are \(names)")
     }
 }

@@ -13,7 +13,9 @@ extension Admin {
         let isStopped = processes != nil && now == nil
         let replies = isStopped ? [:] : await nodes.statuses(known, now)
         try Task.checkCancellation()
-        return ClusterStatus.of(nodes.topology, processes: isStopped ? [:] : now, replies: replies)
+        var status = ClusterStatus.of(nodes.topology, processes: isStopped ? [:] : now, replies: replies)
+        status.findSplits(in: replies.reports, known)
+        return status
     }
 
     /// What the nodes that run say about themselves.

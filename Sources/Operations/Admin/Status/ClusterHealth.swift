@@ -53,8 +53,11 @@ extension ClusterStatus {
     /// Whether a node votes in all its shards, and has caught up with them.
     func isInSync(_ node: Node) -> Bool { lost(node).isEmpty && !isBehind(node) }
 
-    /// The nodes whose certificates the others accept. Only they can follow the advice that is usual for their state.
-    private var accepted: [Node] { nodes.filter { $0.certificate == nil } }
+    /// The nodes whose certificates and history the others accept. Only they can follow the advice that is usual for
+    /// their state.
+    private var accepted: [Node] {
+        nodes.filter { $0.certificate == nil && splits?.map(\.node).contains($0.id) != true }
+    }
 
     /// The shards in which some replica is absent, or not voting.
     package var underReplicated: Set<ShardID> { Set(nodes.flatMap { lost($0) }) }
@@ -103,11 +106,13 @@ extension ClusterStatus {
 
     private var healthWithoutFaults: ClusterHealth {
         if nodes.allSatisfy({ $0.state == .stopped }) {
-            let elsewhere = "no node can be reached: check the network, and start the nodes on their machines"
+            let elsewhere =
+                "no node can be reached: check the network, and start the nodes on their machines. If they have new "
+                + "addresses, see 'cluster readdress'"
             return ClusterHealth(
                 level: .down, reasons: [isElsewhere == true ? elsewhere : "no node is running: suanpan cluster up"])
         }
-        var reasons = certificateReasons
+        var reasons = splitReasons + certificateReasons
         let cures: [(NodeState, String?)] = [
             (.stopped, "restart"), (.paused, "unpause"), (.unresponsive, "restart"), (.starting, nil),
         ]

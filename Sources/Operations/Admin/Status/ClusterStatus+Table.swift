@@ -1,5 +1,6 @@
 import SuanpanCommandSupport
 import SuanpanText
+import SuanpanWire
 import SuanpanWorkspace
 
 extension ClusterStatus {
@@ -8,14 +9,22 @@ extension ClusterStatus {
     /// - Parameter everyShard: whether each shard has a row. Otherwise one row names all shards in the same state, so
     ///   that the health does not scroll away.
     package func table(in workspace: Workspace, everyShard: Bool = false) -> String {
+        // There is no room for a third column about the place.
+        let namesMachines = nodes.contains { $0.machine != nil }
+        let siteHeader = namesMachines ? ["node", "data centre", "machine"] : ["node", "city", "data centre"]
         let nodeRows = nodes.map { node -> [String] in
             let process = [String(node.admin.split(separator: ":").last ?? ""), node.pid.map(String.init) ?? "-"]
-            return [node.id.description, node.city.shortened(to: 12), node.dataCentre.shortened(to: 12)]
+            let (wide, narrow) = namesMachines ? (node.dataCentre, node.machineName) : (node.city, node.dataCentre)
+            return [node.id.description, wide.shortened(to: 12), narrow.shortened(to: 12)]
                 + (isElsewhere == true ? [node.address.shortened(to: 21)] : process)
                 + [node.state.rawValue, ShardList(groups.filter { $0.leader == node.id }.map(\.id)).short]
         }
         let place = isElsewhere == true ? ["address"] : ["admin", "pid"]
         var states = (everyShard ? [] : shardStates) + (changes?.rows ?? [])
+        if let backup {
+            let age = backup.ageSeconds.map { "\(Int($0.rounded()).timeText) old" } ?? "incomplete or stopped"
+            states.append(["backup", "\(age), in \(backup.place)".shortened(to: 60)])
+        }
         if let banks { states.append(["banks", banks.text]) }
         for gateway in gateways ?? [] {
             let stopped = "stopped: suanpan cluster restart gateways"
@@ -26,7 +35,7 @@ extension ClusterStatus {
             states.append(["CPU limit", "\(cpuLimit.cpus) cores per node, throttled for \(seconds) s"])
         }
         return health.text(in: workspace) + "\n"
-            + Table(["node", "city", "data centre"] + place + ["state", "leads"], rows: nodeRows).text + "\n"
+            + Table(siteHeader + place + ["state", "leads"], rows: nodeRows).text + "\n"
             + (everyShard ? shardRows.text : "") + Table(rows: states).text.naming(workspace: workspace.explicitPath)
     }
 

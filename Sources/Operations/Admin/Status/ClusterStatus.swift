@@ -21,6 +21,9 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var state: NodeState
         package var city: String
         package var dataCentre: String
+        /// `nil` = the node names none.
+        package var machine: String?
+        package var machineName: String { machine ?? TopologyNode.ownMachine(of: id) }
         package var address: String
         package var admin: String
         /// The shards in which this node is not voting, and why. Empty for a node that does not respond: it votes in no
@@ -159,8 +162,12 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     package var stoppedCredits: [String]?
     /// What else keeps money from moving. `nil` = nothing.
     package var blockers: [Blocked]?
+    /// The nodes that may decide payments apart from the cluster. `nil` = none.
+    package var splits: [NodeStatus.Split]?
     /// The last settled window; `nil` = no node responds.
     package var settledWindow: WindowID?
+    /// `nil` = no node that responds knows of a backup.
+    package var backup: NodeStatus.Backup?
     /// True if the nodes run on other machines; otherwise `nil`.
     package var isElsewhere: Bool?
     /// `nil` = no replica moves, and no node leaves or is dead. Or the directory has no leader.
@@ -206,6 +213,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
             let catchingUp = own.filter { $0.isCatchingUp == true }.map { ShardID($0.id) }
             return Node(
                 id: node.id, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
+                machine: node.machine,
                 address: "\(node.address):\(node.port)", admin: "http://127.0.0.1:\(node.adminPort)",
                 notVoting: own.compactMap { shard in
                     shard.notVoting.map { NotVoting(shard: ShardID(shard.id), reason: $0) }
@@ -219,6 +227,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         for index in nodes.indices { nodes[index].lag = lags[nodes[index].id] }
         var status = ClusterStatus(nodes: nodes, shards: Array(groups.dropFirst()), directory: groups[0])
         if processes == nil { status.isElsewhere = true }
+        status.backup = reports.backup
         let stopped = reports.stoppedCredits
         if !stopped.isEmpty { status.stoppedCredits = stopped.map(\.text) }
         let blockers = blockers(groups, reports: reports)
@@ -235,6 +244,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         }
         var found = Blocker.Kind.allCases.flatMap { kind -> [Blocked] in
             let same = reported.filter { $0.blocker.kind == kind }
+            // The directory reports it, and is not blocked itself.
+            if kind == .shardLost { return same.map { Blocked($0.blocker) } }
             // Each fork has its own entry and nodes.
             if kind == .forked { return same.map { Blocked(shards: [$0.shard], $0.blocker) } }
             return same.prefix(1).map { Blocked(shards: same.map(\.shard), $0.blocker) }
@@ -364,4 +375,11 @@ extension NodeError {
 
 extension [ClusterStatus.Group] {
     package var named: String { ShardList(map(\.id)).named }
+}
+
+extension [NodeStatus] {
+    /// The youngest backup that any of these nodes knows of.
+    var backup: NodeStatus.Backup? {
+        compactMap(\.backup).min { ($0.ageSeconds ?? .infinity) < ($1.ageSeconds ?? .infinity) }
+    }
 }

@@ -90,6 +90,7 @@ package struct Nodes: Sendable {
             newer = try? await workspace.certificates.map(of: topology.cluster, from: state.seeds ?? [])
         }
         guard var newer else { return replies }
+        try? workspace.follow(newer)
         // The workspace may have other addresses than the nodes use, for example behind NAT.
         for (place, node) in newer.topology.nodes.enumerated() where state.seeds == nil && numbers[node.id] != nil {
             newer.topology.nodes[place] = topology.node(node.id) ?? node
@@ -98,7 +99,6 @@ package struct Nodes: Sendable {
         let new = newer.topology.nodes.filter { !topology.nodes.contains($0) }.map(\.id)
         map = newer
         topology = newer.topology
-        try? workspace.follow(newer)
         replies.merge(await statuses(of: new, processes)) { $1 }
         return replies.filter { topology.node($0.key) != nil }
     }

@@ -123,7 +123,7 @@ package final class Exporter: Sendable {
             guard epoch == start.epoch(of: shard) else {
                 // The first batch of an epoch has no events.
                 entered.insert(shard)
-                news.cursor.set(shard, to: events.cursor[shard], in: epoch)
+                news.cursor.set(shard, to: events.cursor[shard], in: events.cursor.epochID(of: shard))
                 news.lostAfter[shard] = events.lostAfter
                 if entered.count == start.shardCount, entered.allSatisfy({ news.cursor.epoch(of: $0) == epoch }) {
                     shared.withLock { [news] in $0.news = news }

@@ -78,6 +78,13 @@ final class BackupFolder: NumberedFiles {
     func segment(_ number: UInt64) -> DataFile? { files.file(logFiles[Int(number)]) }
     func path(of piece: Piece) -> String { "\(files.directory)/\(logFiles[Int(piece.file)])" }
 
+    /// The last marks of all histories, also of abandoned ones, the latest first.
+    var tips: [Mark] {
+        Set(pieces.keys).subtracting(pieces.values.map(\.before)).sorted {
+            ($0.ledgerTime, $0.shard, $0.term, $0.index) > ($1.ledgerTime, $1.shard, $1.term, $1.index)
+        }
+    }
+
     /// Reads the new files. Waits so many tenths of a second for the entries that these replicas have applied.
     func advance(to states: [ReportedState], patience: Int) {
         advance()
@@ -85,6 +92,17 @@ final class BackupFolder: NumberedFiles {
             if states.allSatisfy({ $0.applied.rawValue <= ends[UInt16($0.shard)]?.index ?? 0 }) { return }
             usleep(100_000)
             advance()
+        }
+    }
+
+    /// Reads the log files that the scrub has replaced. Only they have their pieces of abandoned histories.
+    func readSetAside() {
+        for name in files.names() ?? [] where name.hasPrefix("log-") && name.hasSuffix(".damaged") {
+            Self.read("\(files.directory)/\(name)", of: (topology.cluster, founding), findings) {
+                (head, end) throws(DecodeError) in
+                var reader = ByteReader(head)
+                try addLog(name, &reader, from: end)
+            }
         }
     }
 

@@ -9,6 +9,8 @@ struct MapBytes {
     var topology: ClusterTopology
     /// For each loss of a quorum: the ledger time up to which the kept log was known to be committed.
     var losses: [(shard: Int, epoch: Epoch, certainAt: UInt64)] = []
+    /// The shards of which their last recovery has found nothing.
+    var down: Set<Int> = []
 
     var cluster: ClusterID { topology.cluster }
     var firstPlacements: [ShardPlacement] { topology.placements }
@@ -32,7 +34,7 @@ struct MapBytes {
         _ = try reader.take(13, "the settings of the map")
         let cluster = try reader.take(16, "a cluster id").cluster(0)
         let calendar = try reader.calendar()
-        try list(of: 8, texts: 3)
+        try list(of: 8, texts: 4)
         let shards = 0..<(try reader.take(UInt16.self))
         for shard in shards { _ = try placement(shard) }
         var slots: [ShardID] = []
@@ -56,8 +58,10 @@ struct MapBytes {
         try list(of: 8)
         try list(of: 4)
         try list(of: 34)
+        _ = try reader.text("the place of the backup")
         if Term(number).epoch > .zero {
-            _ = try reader.take(8, "the number of a recovery")
+            try list(of: 10)
+            _ = try reader.take(2, "the epoch of the last restore")
             try list(of: 10)
             for _ in 0..<(try reader.take(UInt16.self)) {
                 let shard = try Int(reader.take(UInt16.self))
@@ -65,8 +69,11 @@ struct MapBytes {
                 _ = try reader.take(8, "the last kept index")
                 let ordinal = try reader.take(UInt64.self)
                 let time = try reader.take(UInt64.self)
+                if try reader.take(UInt8.self) == 1 { down.insert(shard) } else { down.remove(shard) }
+                _ = try reader.take(1, "what a loss has given up")
                 if ordinal < .max { losses.append((shard, epoch, time)) }
             }
+            try list(of: 2)
         }
         try reader.end("a map")
     }

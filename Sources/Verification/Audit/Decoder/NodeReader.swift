@@ -73,12 +73,7 @@ final class NodeReader: NumberedFiles {
             note("\(directory) cannot be read (\(String(cString: strerror(errno))))")
             return false
         }
-        var found = file("identity")?.bytes(0, 2 * FileHeader.size)?.withUnsafeBytes { FileHeader(identity: $0) }
-        if found == nil {
-            note("\(directory)/identity is missing or damaged; its segments are used instead")
-            for number in segments where found == nil { found = header(ofSegment: number) }
-        }
-        guard let found else {
+        guard let found = owner() else {
             note("\(directory) contains no log")
             return false
         }
@@ -94,6 +89,16 @@ final class NodeReader: NumberedFiles {
         }
         replica = found.replica
         return true
+    }
+
+    /// The header that says whose directory this is.
+    func owner() -> FileHeader? {
+        var found = file("identity")?.bytes(0, 2 * FileHeader.size)?.withUnsafeBytes { FileHeader(identity: $0) }
+        if found == nil {
+            note("\(directory)/identity is missing or damaged; its segments are used instead")
+            for number in segments where found == nil { found = header(ofSegment: number) }
+        }
+        return found
     }
 
     private func header(ofSegment number: UInt64) -> FileHeader? {

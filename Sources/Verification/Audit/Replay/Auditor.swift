@@ -165,7 +165,7 @@ package enum Auditor {
         return findings.report
     }
 
-    private static func open(
+    static func open(
         _ paths: [NodeID: String], _ topology: ClusterTopology, _ findings: Findings
     ) -> [NodeReader] {
         Set(topology.nodes.map(\.id) + paths.keys).sorted().compactMap { node in

@@ -18,12 +18,13 @@ final class BackupLog: CommittedLog {
     /// The last piece that was read.
     private var loaded: (position: Int, bytes: UnsafeRawBufferPointer)?
 
-    init(shard: Int, in folder: BackupFolder, files: FileCache, findings: Findings) {
+    /// - Parameter end: where another history than the highest one ends.
+    init(shard: Int, end: BackupFolder.Mark? = nil, in folder: BackupFolder, files: FileCache, findings: Findings) {
         self.shard = shard
         self.folder = folder
         self.files = files
         self.findings = findings
-        guard var start = folder.ends[UInt16(shard)] else {
+        guard var start = end ?? folder.ends[UInt16(shard)] else {
             findings.unchecked("\(name) is not backed up yet: let 'suanpan backup' catch up")
             return
         }

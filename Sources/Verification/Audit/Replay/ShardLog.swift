@@ -120,6 +120,12 @@ final class ShardLog: CommittedLog {
         through = max(through, agreed)
     }
 
+    /// Lets the replay of a single disk go on to its last entry, because a replica learns late what was acknowledged.
+    func includeLastEntries() {
+        reach = holders.map { log($0).last }
+        through = max(through, reach.max() ?? 0)
+    }
+
     func counts(_ checkpoint: CheckpointFile) -> Bool {
         !outsiders.contains { $0.node == checkpoint.node } && !sleepers.contains(checkpoint.node)
     }

@@ -25,7 +25,7 @@ extension ShardModel {
 
     /// Compares the reports of the closed windows. The reader stands behind the running hash.
     private func differenceOfReports(_ reader: inout ByteReader) throws(DecodeError) -> String? {
-        _ = try reader.take(22 * reader.count("epochs", atMost: Int(Epoch.last.rawValue)), "a state's epochs")
+        _ = try reader.take(23 * reader.count("epochs", atMost: Int(Epoch.last.rawValue)), "a state's epochs")
         _ = try reader.take(52, "a state's directory")
         // Participants, permissions and blocks.
         for size in [75, 60, 13] {
@@ -75,6 +75,7 @@ extension ShardModel {
         }
         if other.secret != secret { return "its secret is different" }
         compare("the position in the directory") { [$0.directoryCursor, $0.directoryVersion, $0.newestVersion] }
+        compare("the reasons to resume payments") { $0.epochStarts.map(\.resumeReasons) }
         compare("the starts of the epochs") {
             $0.epochStarts.map {
                 [UInt64($0.epoch.rawValue), $0.nextOrdinal, $0.ledgerTime, UInt64($0.window.rawValue)]

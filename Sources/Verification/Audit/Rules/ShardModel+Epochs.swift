@@ -11,6 +11,8 @@ struct EpochStart {
     var ledgerTime: UInt64
     /// The open window of the epoch's first entry.
     var window: WindowID
+    /// The bits of the `resume` sections of the epoch.
+    var resumeReasons: UInt8 = 0
 
     // No state has the other fields. For an epoch that began before the replay, they are only bounds.
 

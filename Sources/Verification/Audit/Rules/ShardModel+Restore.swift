@@ -59,7 +59,8 @@ extension ShardModel {
             epochStarts.append(
                 EpochStart(
                     epoch: Epoch(try reader.take()), nextOrdinal: try reader.take(), ledgerTime: try reader.take(),
-                    window: try reader.window(), resumedAt: ledgerTime, firstUnsettled: WindowID(1)))
+                    window: try reader.window(), resumeReasons: try reader.take(), resumedAt: ledgerTime,
+                    firstUnsettled: WindowID(1)))
         }
         guard epoch == Term(term).epoch else { throw DecodeError("epoch \(epoch) in term \(Term(term))") }
         directory.windows.announce(epoch)

@@ -12,6 +12,12 @@ extension ShardModel {
             try reader.end("a day")
             guard let day = UInt16(exactly: value) else { throw DecodeError("day \(value)") }
             if type == 4 { openDay(day) } else { closeDay(day) }
+        case 6:
+            var reader = ByteReader(body)
+            let reason: UInt64 = try reader.take()
+            try reader.end("a reason to resume")
+            guard reason == 1 || reason == 2 else { throw DecodeError("reason \(reason) to resume") }
+            if let last = epochStarts.indices.last { epochStarts[last].resumeReasons |= UInt8(reason) }
         default: throw DecodeError("a section of type \(type) in a clearing shard's log")
         }
     }

@@ -79,9 +79,9 @@ final class WindowBook {
         try reader.end("a window order")
         let isDifference = settledEpoch < epoch
         switch tag {
-        case 1 where value == 0 && named == .zero:
+        case 1 where value == 0 && named == .zero, 4 where value == 0 && named == .zero:
             let unsettled = state.open.rawValue - state.settled.rawValue
-            if window == state.open.next, unsettled < (isDifference ? 64 : 56) { state.open = window }
+            if window == state.open.next, unsettled < (tag == 4 && isDifference ? 64 : 56) { state.open = window }
         case 2:
             guard named == epoch, window > state.settled, window < state.open,
                 isDifference || window == state.settled.next

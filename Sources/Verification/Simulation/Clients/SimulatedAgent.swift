@@ -54,8 +54,8 @@ struct SimulatedAgent {
     /// True in the liveness phase: the program runs all the time.
     private var isPrompt = false
 
-    init(_ parameters: WorldParameters, cluster: ClusterID, seed: UInt64) {
-        newAgent = SettlementAgent(cluster: cluster, shards: parameters.shards)
+    init(_ parameters: WorldParameters, _ topology: ClusterTopology, seed: UInt64) {
+        newAgent = SettlementAgent(topology)
         random = SeededRandom(seed: seed ^ 0xA6E7)
         depositors = SimulatedDepositors(parameters, seed: seed)
         memory = Memory(agent: newAgent)
@@ -72,10 +72,24 @@ struct SimulatedAgent {
     /// A disaster recovery records its epoch at the central bank.
     mutating func record(_ epoch: Epoch) { bank.record(epoch) }
 
+    /// A disaster recovery has ended, and runs the repair of the transfers at once.
+    mutating func wake() { stepsAt = 0 }
+
+    /// A participant orders a deposit or a withdrawal.
+    mutating func order(_ amount: UInt64, of owner: ParticipantID, isWithdrawal: Bool, in world: World) {
+        let participant = Participant(
+            id: owner, kind: .bank, currency: world.parameters.currency(of: owner), netDebitCap: 0)
+        _ = try? bank.open(
+            amount, of: participant, by: world.parameters.agent, isWithdrawal: isWithdrawal, on: world.day,
+            at: world.wallNow)
+    }
+
+    private var isRepairing: Bool { !memory.agent.unrepaired.isEmpty }
+
     /// Whether the program ends now. It then starts again, and knows nothing.
     fileprivate mutating func ends(_ now: UInt64) -> Bool {
         defer { hasDoneStep = false }
-        guard hasDoneStep, !isPrompt, random.oneIn(20) else { return false }
+        guard hasDoneStep, !isPrompt, random.oneIn(isRepairing ? 100 : 20) else { return false }
         stepsAt = now + (random.oneIn(6) ? 5_000_000 + random.below(30_000_000) : random.below(1_000_000))
         sendsAt = stepsAt
         memory = Memory(agent: newAgent)
@@ -108,8 +122,10 @@ struct SimulatedAgent {
             memory.step = nextToken
             return intent(kind, now)
         }
-        guard now >= sendsAt, let transfer = bank.openTransfers.first(where: { !memory.sent.contains($0.record.id) })
-        else { return nil }
+        guard now >= sendsAt else { return nil }
+        // A real cash command has a client of its own. Here a refused withdrawal would hold up the repair's records.
+        let open = bank.openTransfers.filter { !(isPrompt && isRepairing && $0.isWithdrawal) }
+        guard let transfer = open.first(where: { !memory.sent.contains($0.record.id) }) else { return nil }
         memory.sent.insert(transfer.record.id)
         memory.transfers[transfer.record.id] = transfer
         return intent(.submit(transfer.record), now)
@@ -147,7 +163,7 @@ struct SimulatedAgent {
             memory.agent.receivedNothing()
             stepsAt = now + 100_000
         case .unconfirmed(let difference): memory.agent.confirmed = difference.digestText
-        case .idle, .waiting: stepsAt = now + (isPrompt ? 50_000 : random.below(1_000_000))
+        case .idle, .waiting: stepsAt = now + (isPrompt || isRepairing ? 50_000 : random.below(1_000_000))
         case .advanced, .defaulted, .settled: break
         }
     }
@@ -193,6 +209,7 @@ extension SettlementAgent.Step {
         case .report(let request): .report(request)
         case .change(let changes): .change(changes)
         case .position(let participant): .position(participant)
+        case .resume(let request): .operate(request)
         case .book, .visit, .submit: nil
         }
     }
@@ -259,6 +276,7 @@ extension SimulatedClient {
             let reply = read(PositionReply.self)
             agent!.inquiryEnded(intent.token, reply, on: world.day)
             advance(reply) { $0.received($1) }
+        case .operate: advance(read(OperateReply.self)) { $0.received($1) }
         case .submit, .query, .fetch: break
         }
     }

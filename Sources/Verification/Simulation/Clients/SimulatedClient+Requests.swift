@@ -61,6 +61,7 @@ extension SimulatedClient {
             case .change(let changes):
                 call(DirectoryChangeRequest(changes: changes), token: intent.token, timeout: intent.timeout, in: world)
             case .report(let request): call(request, token: intent.token, timeout: intent.timeout, in: world)
+            case .operate(let request): call(request, token: intent.token, timeout: intent.timeout, in: world)
             }
         }
     }

@@ -38,7 +38,7 @@ final class SimulatedClient {
         }
         if role == .bank { bank = SimulatedBank(seed: seed) }
         bank?.isPrompt = parameters.hasPromptBanks
-        if role == .agent { agent = SimulatedAgent(parameters, cluster: world.topology.cluster, seed: seed) }
+        if role == .agent { agent = SimulatedAgent(parameters, world.topology, seed: seed) }
         if role == .hostile { hostile = HostileParticipant(seed: seed) }
         authority =
             switch role {
@@ -161,7 +161,7 @@ final class SimulatedClient {
         let node = Int(core.node(of: id).id.rawValue) - 1
         let machine = world.machines[node]
         let place = world.machines.count + number
-        if !world.network.isPartitioned(place, node), world.now >= machine.pausedUntil,
+        if !world.network.isPartitioned(place, node), world.now >= machine.pausedUntil, !machine.hasRehearsalDisk,
             let far = machine.accept(authority, at: world.now)
         {
             wires[index] = world.addWire(.node(node, far), .client(number, connection: connection))

@@ -43,7 +43,7 @@ struct SimulatedCutOffs {
     /// The next request, five times in a simulated second; `nil` if there is nothing to do now.
     mutating func next(token new: UInt64) -> WindowRequest? {
         guard token == nil else { return nil }
-        guard let known, !waitsForDifference(known) else {
+        guard let known else {
             token = new
             return WindowRequest()
         }
@@ -53,12 +53,6 @@ struct SimulatedCutOffs {
         token = new
         last = order
         return WindowRequest(order)
-    }
-
-    /// Like `suanpan window cut-off`, the operators leave the last windows to the difference after a loss.
-    private func waitsForDifference(_ known: WindowReply) -> Bool {
-        known.settledEpoch < known.epoch
-            && known.windows.open.rawValue - known.windows.settled.rawValue >= Limits.unsettledWindows
     }
 
     private mutating func nextOrder(_ known: WindowReply) -> WindowOperation? {

@@ -47,6 +47,7 @@ final class SimulatedRecovery {
                     advance(in: world)
                 }
             case .confirm(let plan):
+                guard recovery.earlier == world.disaster.recoveries else { return end("is overtaken", in: world) }
                 guard world.confirms(plan, backup: backup) else { return end("is not confirmed", in: world) }
                 recovery.confirm()
                 epoch = plan.map.epoch

@@ -52,6 +52,7 @@ struct SimulatedWorkload {
             case position(ParticipantID)
             case windows(WindowOperation?)
             case report(ReportRequest)
+            case operate(OperateRequest)
             case change([DirectoryChange])
         }
         var token: UInt64
@@ -319,7 +320,7 @@ struct SimulatedWorkload {
             guard decision.outcome == .reserved else { return settled(instruction.id) }
             if reserved.insert(instruction.id).inserted { addReminder(of: instruction, now) }
         // A disaster recovery may lose a reserved payment, and another id may get its fingerprint.
-        case .expired, .refused(.chooseAnotherSequence): settled(instruction.id)
+        case .expired, .refused(.chooseAnotherSequence), .refused(.unavailableForGood): settled(instruction.id)
         case .unknown: unresolved.append(instruction)
         // After a temporary refusal the client either tries again, or relies on the refusal and pays in another way
         // (`RefusedForGood`).

@@ -21,7 +21,25 @@ extension Checker {
     package func expired(_ instruction: Instruction) {
         let shard = topology.slots.route(instruction.id)
         guard violation == nil, !isOutdated(shard) else { return }
+        if givenUpOutcome(of: instruction.id) != nil { return }
         report(AcknowledgedOutcomes.self, acknowledgedOutcomes.expired(instruction.id, shard, replay))
+    }
+
+    /// The outcome of an id whose record the operators may have given up. A reply about it needs no position.
+    private func givenUpOutcome(of id: TransactionID) -> Outcome? {
+        let shard = topology.slots.route(id)
+        guard let last = oneHistory.givenUpThrough[shard], let found = replay.decision(of: id, in: shard) else {
+            return nil
+        }
+        return found.index <= last ? found.outcome : nil
+    }
+
+    /// Whether a reply has the right outcome, and lacks its position because the record was given up.
+    private func isFromIndex(_ decision: Decision, of id: TransactionID) -> Bool {
+        guard decision.index == 0, oneHistory.givenUpThrough[decision.shard] != nil else { return false }
+        // The payment may have ended since.
+        if decision.outcome == .reserved { return replay.decision(of: id, in: decision.shard) != nil }
+        return givenUpOutcome(of: id).map { $0 == decision.outcome || decision.status == .expired } ?? false
     }
 
     /// A client got a reply to its instruction.
@@ -37,6 +55,7 @@ extension Checker {
             if isUnknown, OnlyPartiesLearn.isStranger(client, to: instruction.id, shard, replay) { return }
             if isUnknown, OnlyPartiesLearn.missesBill(instruction, shard, replay) { return }
         }
+        if decision.status == .duplicate, isFromIndex(decision, of: instruction.id) { return }
         let committed = references[shard.position].committed
         report(
             AcknowledgedOutcomes.self,
@@ -53,6 +72,7 @@ extension Checker {
         guard let decision, decision.status != .notFound else {
             return report(RealTimeOrder.self, realTimeOrder.found(nil, of: id, shard, sentAt: sentAt))
         }
+        if isFromIndex(decision, of: id) { return }
         let committed = references[shard.position].committed
         report(
             AcknowledgedOutcomes.self, acknowledgedOutcomes.queried(id, decision, shard, committed: committed, replay))
@@ -82,7 +102,8 @@ extension Checker {
         report(
             NotifiedPayments.self,
             notifiedPayments.observed(
-                lines, of: shard, to: listener, from: from, next: next, isExpired: isExpired, replay))
+                lines, of: shard, to: listener, from: from, next: next, isExpired: isExpired,
+                givenUpThrough: oneHistory.givenUpThrough[shard], replay))
     }
 
     /// The newest entry of a shard that any client has observed.

@@ -20,6 +20,7 @@ extension Checker {
                     report(ClosedWindows.self, closedWindows.accepted(record, in: window, closed: closed))
                 }
                 if !isAgain {
+                    if decision.outcome == .accepted || decision.outcome == .reserved { checkDebit(record, in: shard) }
                     report(BlocksHold.self, blocksHold.decided(record, decision.outcome, changes: blockChanges))
                 }
                 checkProduct(of: record, decision.outcome)

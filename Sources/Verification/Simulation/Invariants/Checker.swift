@@ -1,6 +1,7 @@
 import SuanpanAudit
 import SuanpanClearingModel
 import SuanpanRaft
+import SuanpanSettlement
 import SuanpanWire
 
 /// Checks every invariant of the simulated world. It checks changes after each iteration, and everything in intervals
@@ -36,6 +37,8 @@ package final class Checker {
     var replyEpoch = Epoch.last
     /// Called when committed entries of a clearing shard are lost.
     var hasGoneBack: (() -> Void)?
+    /// Returns the books of the central bank, in a world with settlement.
+    var centralBank: (() -> CentralBank?)?
     let arena = Arena()
     let collides: Bool
     /// These two have one element for each shard.
@@ -93,6 +96,7 @@ package final class Checker {
     var prefundedOnly = PrefundedOnly()
     var settledOnce = SettledOnce()
     var moneyAtCentralBank = MoneyAtCentralBank()
+    var recoveryMakesNoMoney = RecoveryMakesNoMoney()
     var products = ProductInvariants()
     var onlyPartiesLearn = OnlyPartiesLearn()
     var rightsAtAcceptance = RightsAtAcceptance()
@@ -144,7 +148,7 @@ package final class Checker {
             servedDuringFaults,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
-            blocksHold, equalRuns, runsComplete, keptEntries, mapConverges, oneHistory,
+            blocksHold, equalRuns, runsComplete, keptEntries, mapConverges, oneHistory, recoveryMakesNoMoney,
         ]
         return Coverage(rows: (invariants + products.all).map { $0.coverage })
     }

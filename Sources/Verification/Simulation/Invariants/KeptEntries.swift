@@ -50,6 +50,7 @@ struct KeptEntries: Invariant {
 extension Checker {
     /// A leader has proposed another membership.
     func checkMove(_ iteration: GroupIteration, before: Membership) {
+        report(MapConverges.self, mapConverges.proposed(iteration))
         let map = iteration.engine.map
         let after = iteration.membership
         let wanted = map.wanted(iteration.shard)

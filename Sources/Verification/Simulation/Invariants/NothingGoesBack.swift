@@ -11,7 +11,12 @@ struct NothingGoesBack: Invariant {
     mutating func turned(_ iteration: GroupIteration, before: GroupInspection) -> String? {
         tally.checks += 1
         let now = iteration.now
-        if now.raft.term >= before.raft.term, now.raft.commit >= before.raft.commit, now.commit >= before.commit,
+        // A disaster recovery ends the log of a lost shard at a hole. `OneHistory` checks what that loses.
+        let isCut =
+            before.raft.hole != nil && now.raft.lastIndex < before.raft.lastIndex
+            && now.raft.lastTerm.epoch < iteration.engine.map.lostIn(now.shard)
+        let keepsCommit = now.raft.commit >= before.raft.commit && now.commit >= before.commit
+        if now.raft.term >= before.raft.term, keepsCommit || isCut,
             now.applied >= before.applied, now.raft.start >= before.raft.start,
             now.directoryVersion >= before.directoryVersion
         {

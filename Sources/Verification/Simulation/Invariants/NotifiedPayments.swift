@@ -54,7 +54,7 @@ struct NotifiedPayments: Invariant {
     ///   of a day, of which the subscriber was told.
     mutating func observed(
         _ lines: [PaymentNotification], of shard: ShardID, to listener: FeedInterest, from: Ordinal, next: Ordinal,
-        isExpired: Bool, isAfterLoss: Bool = false, _ replay: LiveReplay
+        isExpired: Bool, isAfterLoss: Bool = false, givenUpThrough: LogIndex? = nil, _ replay: LiveReplay
     ) -> String? {
         var place: String { "shard \(shard), payments \(from) to \(next), \(listener)" }
         guard next <= replay.nextOrdinal(of: shard) else {
@@ -70,6 +70,8 @@ struct NotifiedPayments: Invariant {
             tally.checks += 1
             if let line = left.first, line.payment == payment, Self.isSame(line.decision, decision) {
                 left.removeFirst()
+            } else if isExpired, decision.index <= givenUpThrough ?? .zero {
+                continue
             } else if !isExpired
                 || !isAfterLoss && replay.keptDays(of: shard, closed: closedDays).contains(payment.id.day)
             {

@@ -13,6 +13,8 @@ struct OneHistory: Invariant {
     private(set) var tally = Tally()
     /// For each shard, the last epoch in which it continued from one replica; 0 = it never did.
     private(set) var lostIn: [Epoch]
+    /// For the shards whose operators have given up old entries or sorted runs: the last entry that this may concern.
+    var givenUpThrough: [ShardID: LogIndex] = [:]
     /// For each shard, the index and term of every entry that was committed and is lost.
     private var lost: [[LogIndex: [Term]]]
 
@@ -80,7 +82,7 @@ extension Checker {
         while shared > .zero, let term = iteration.term(at: shared), term != reference[shared].term {
             shared = shared.previous
         }
-        let saved = offered[iteration.engine.map.recovery]?.first { $0.shard == shard && isCommitted($0) }
+        let saved = offered[iteration.engine.map.lineage.newest.random]?.first { $0.shard == shard && isCommitted($0) }
         var witnesses = [(name: "the backup", held: saved?.index ?? .zero)]
         for track in tracks.compactMap({ $0 }) + former {
             guard var held = heldCommitted(of: shard, track)?.index else { continue }

@@ -28,6 +28,8 @@ package struct WorldParameters: Sendable {
     package var mayLoseNodes = true
     /// City and data centre of each machine. Without them the nodes take turns in three cities.
     package var sites: [(city: String, dataCentre: String)] = []
+    /// `TopologyNode.machine` of each node. It decides where replicas may be; drawn faults still hit single nodes.
+    package var machineNames: [String?] = []
 
     // Time, in microseconds
     var tick: UInt64 = 4_000

@@ -168,6 +168,11 @@ extension WorldParameters {
         if chance("declaresDeadSoon", 50) { deadAfterSeconds = UInt32(draws.number("deadAfterSeconds", 1...4)) }
         // In one city every node can take every replica.
         if chance("hasOneCity", 50) { sites = (1...machines).map { (city: "city-0", dataCentre: "dc-\($0 % 6)") } }
+        if chance("sharesMachines", 25) {
+            let count = replicas + draws.number("more machines", 0...1)
+            sites = (1...machines).map { _ in (city: "city-0", dataCentre: "dc-0") }
+            machineNames = (1...machines).map { "m\($0 % count)" }
+        }
     }
 
     private mutating func drawLosses() {

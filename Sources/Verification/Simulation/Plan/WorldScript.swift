@@ -9,6 +9,8 @@ package enum WorldScript: String, CaseIterable, Sendable {
     case staleLeaderReturns
     /// A new leader finds a move to make before it has committed anything.
     case leaderInheritsMove
+    /// A shard loses a voter while another replica moves between two nodes of one machine.
+    case moveWithinMachine
     /// A replica moves to a slow disk after the log was compacted. Its snapshot arrives long before its sorted runs.
     case moveAfterCompaction
     /// An entry in the newest segment is damaged. The replica restarts before and after the repair.
@@ -19,6 +21,9 @@ package enum WorldScript: String, CaseIterable, Sendable {
     case onlyLogIsEmptied
     /// The leader dies, and the only other replica with its last entries starts on an old image of its disk.
     case oldImageMeetsLaggard
+    /// One backup is restored twice: in a rehearsal, and after a disaster. A disk of the rehearsal meets the backup's
+    /// process, the real restore, and the restored nodes.
+    case rehearsalLeavesDisk
     /// The sorted runs of a leader vanish while it uses them.
     case leaderLosesRuns
     /// A replica without sorted runs wins an election.
@@ -27,6 +32,16 @@ package enum WorldScript: String, CaseIterable, Sendable {
     case creditsOvertakeCutOff
     /// A reservation keeps yesterday open while today is settled and closed.
     case daysCloseOutOfOrder
+    /// A shard loses withdrawals that were paid out. It has all its voters again before the agent can reach it.
+    case withdrawalsAreLost
+    /// A second loss leaves only a replica that has its snapshot, but not yet its sorted runs and old entries.
+    case survivorLacksRuns
+    /// The only survivor has a damaged entry that no checkpoint covers.
+    case holeEndsLog
+    /// The same, but the backup has this entry. It lacks the survivor's last ones.
+    case backupFillsHole
+    /// A shard loses its only disk. The others go on without it, until a second recovery takes it from the backup.
+    case shardStaysDown
 }
 
 extension WorldParameters {
@@ -49,9 +64,24 @@ extension WorldParameters {
             segmentBytes = 8 << 20
             checkpointBytes = 8 << 20
         case .staleLeaderReturns, .oldImageMeetsLaggard: break
+        case .moveWithinMachine:
+            spares = 2
+            machineNames = ["m1", "m2", "m3", "m1", "m3"]
+        case .rehearsalLeavesDisk: hasBackup = true
         case .leaderInheritsMove: spares = 1
-        case .moveAfterCompaction:
-            spares = 1
+        case .holeEndsLog, .backupFillsHole:
+            shards = 2
+            segmentBytes = 8 << 20
+            checkpointBytes = 8 << 20
+            hasSubscriber = true
+            hasBackup = script == .backupFillsHole
+        case .shardStaysDown:
+            shards = 2
+            replicas = 1
+            hasBackup = true
+        case .moveAfterCompaction, .survivorLacksRuns:
+            spares = script == .moveAfterCompaction ? 1 : 0
+            hasSubscriber = script == .survivorLacksRuns
             segmentBytes = 256 << 10
             checkpointBytes = 4 << 10
             runRecords = 16
@@ -77,10 +107,13 @@ extension WorldParameters {
             poorParticipants = 0
             hasSettlement = true
             schedule = 1
+        case .withdrawalsAreLost:
+            hasSettlement = true
+            schedule = 1
         case .replicaReturnsAtOnce:
             shards = 3
             spares = 1
         }
-        sites = (1...machines).map { (city: "city-0", dataCentre: "dc-\($0)") }
+        sites = (1...machines).map { (city: "city-0", dataCentre: machineNames.isEmpty ? "dc-\($0)" : "dc-0") }
     }
 }

@@ -64,6 +64,8 @@ final class Machine {
     var isDeadForEver = false
     /// The disk is lost, and the node has not started since.
     var isGone = false
+    /// The disk comes from another world. The checker does not follow it, and no client connects to it.
+    var hasRehearsalDisk = false
     /// A removed replica on this disk has entries that its shard has lost.
     var isBarred = false
     /// Until this time the process may stop by itself, because of a fault.

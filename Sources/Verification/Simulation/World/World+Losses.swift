@@ -19,6 +19,10 @@ struct Disaster {
     var lastEnd = "has not ended yet"
     /// The epoch that the central bank knows.
     var recorded = Epoch.zero
+    /// What the operators' workspace remembers.
+    var recoveries = RecoveryRecord()
+    /// Whether this world is the rehearsal of another one.
+    var isRehearsal = false
     /// The epoch of the old images on which the nodes run, until the disaster recovery. The operators keep these nodes
     /// apart.
     var imageEpoch: Epoch?
@@ -94,9 +98,10 @@ extension World {
     }
 
     /// Whether the backup is complete, knows the nodes, and has followed all losses so far.
-    private var hasUsableBackup: Bool {
+    var hasUsableBackup: Bool {
         guard let content = backup.flatMap({ try? VerifiedBackup($0.files) })?.content else { return false }
-        return content.map.number >= map.number && content.ends.allSatisfy(checker.isCommitted)
+        return content.map.number >= map.number
+            && content.ends.allSatisfy { $0.index > .zero && checker.isCommitted($0) }
     }
 
     /// Without faults, the backup reaches all that is committed now, and passes its verification.
@@ -201,7 +206,7 @@ extension World {
         }
         for command in disaster.commands where !command.isOver { command.tick(in: self) }
         guard !disaster.wantsRecovery, disaster.commands.isEmpty else { return }
-        if hasAllVoters, living.allSatisfy(isHealthyVoter) { return disaster.isOpen = false }
+        if hasAllVoters, living.allSatisfy(isHealthyVoter) { return disaster.isOpen = !waitsAfterLoss.isEmpty }
         // A shard may lose its quorum later, if its members were changing.
         if now >= disaster.startsAt + 10_000_000 { callOperators(isForced: false) }
     }
@@ -213,11 +218,13 @@ extension World {
         } catch {
             return fail(OneHistory.name, OneHistory.rule, "\(error)")
         }
-        let recovery = DisasterRecovery(
+        var recovery = DisasterRecovery(
             nodes: map.topology.nodes, lost: machines.filter { $0.isDeadForEver || $0.isGone }.map(\.node),
             backup: verified?.content, isForced: disaster.isForced, recorded: disaster.recorded,
             number: disaster.random.next() | 1,
             now: MonotonicTime(rawValue: now * 1_000))
+        recovery.hasCentralBank = parameters.hasSettlement
+        recovery.earlier = disaster.recoveries
         let dies = !isHealing && parameters.recoveryFaults.contains(.interruptedRecovery) && disaster.random.oneIn(2)
         let steps = dies ? Int(disaster.random.within(1...(verified == nil ? 4 : 12) * UInt64(machines.count))) : nil
         disaster.commands.append(SimulatedRecovery(recovery, backup: verified, diesAfter: steps))
@@ -226,10 +233,19 @@ extension World {
     /// Whether the operators accept a plan. If so, they record its epoch at the central bank.
     func confirms(_ plan: DisasterRecovery.Plan, backup verified: VerifiedBackup?) -> Bool {
         guard machines.allSatisfy({ $0.unmounted == nil }) else { return false }
+        // Liveness is judged for whole clusters. So only a script goes on without a shard.
+        guard plan.down.isEmpty || parameters.script != nil else { return false }
+        for source in plan.sources where source.missing != .blank {
+            checker.oneHistory.givenUpThrough[source.shard] = source.end.index
+        }
         let sources = plan.sources.map { "\($0.shard) from node \($0.node) after \($0.end.index)" }
         trace.add(.fault, at: now, node: 0, plan.map.number, "epoch \(plan.map.epoch) is planned, with \(sources)")
-        if verified != nil { try? backup?.files.save(plan.map) }
-        checker.offered[plan.map.recovery] = verified?.content.ends
+        let isInBackup = verified != nil && (try? backup?.files.save(plan.map)) != nil
+        disaster.recoveries.begin(plan.map.lineage, isInBackup: isInBackup)
+        for disk in plan.map.survivors.map(\.replica) where machine(disk.node).hasRehearsalDisk {
+            checker.report(OneHistory.self, "a recovery takes \(disk), which is left from a rehearsal")
+        }
+        checker.offered[plan.map.lineage.newest.random] = verified?.content.ends
         disaster.recorded = max(disaster.recorded, plan.map.epoch)
         clients.last?.agent?.record(plan.map.epoch)
         disaster.isOpen = true
@@ -257,10 +273,26 @@ extension World {
         disaster.usesBackup = false
         disaster.imageEpoch = nil
         disaster.startsAt = now
+        clients.last?.agent?.wake()
+    }
+
+    /// Why shards take no new payments yet. A shard without a leader may wait too.
+    var waitsAfterLoss: [String] {
+        guard map.epoch > .zero else { return [] }
+        return topology.placements.map(\.shard).flatMap { shard -> [String] in
+            guard let leader = leader(of: shard), let engine = machines[leader].engine else {
+                return ["shard \(shard) has no leader"]
+            }
+            return engine.blockers(of: shard).filter { [.transfersAwaited, .voterAwaited].contains($0.kind) }
+                .map { "shard \(shard): \($0.why)" }
+        }
     }
 
     /// The operators do what the command's message says.
     func refused(_ refusal: DisasterRecovery.Refusal) {
+        if case .otherHistory(let node, _) = refusal, machine(node).hasRehearsalDisk {
+            wipe(machine(node), downFor: 100_000)
+        }
         if case .givenUp(let node) = refusal, machine(node).unmounted == nil { wipe(machine(node), downFor: 100_000) }
         // A node that crashed as it began a restore has an identity, and waits for a map that no peer has.
         guard case .silent(let nodes) = refusal, disaster.usesBackup else { return }

@@ -62,7 +62,7 @@ extension World {
         let engine = Engine(configuration: configuration, now: monotonic(machine), wall: wall(machine))
         machine.engine = engine
         trace.add(.started, at: now, node: machine.position, map.number, "runs as \(replica)")
-        checker.started(replica, engine: engine, disk: machine.disk)
+        if !machine.hasRehearsalDisk { checker.started(replica, engine: engine, disk: machine.disk) }
         engine.start()
         carryOut(engine.takeEffects(), of: machine)
         scheduleTick(machine)
@@ -358,6 +358,7 @@ extension World {
     func insert(_ disk: SimulatedDisk, of replica: ReplicaID?, into machine: Machine, downFor: UInt64) {
         crash(machine, power: false, downFor: nil)
         machine.disk = disk
+        machine.hasRehearsalDisk = false
         machine.replica = replica
         checker.changedDisk(of: machine.node, to: replica)
         queue.push(.start(node: machine.position, life: machine.life), at: now + downFor)

@@ -126,7 +126,7 @@ extension World {
         }
         simulatedOperator.isChanging = false
         simulatedOperator.restoreParticipants()
-        guard recovers(), prefundsEnough(), takesUpWork(), parameters.mayLoseNodes, !areHarmedDead,
+        guard recovers(), prefundsEnough(), resumesPayments(), takesUpWork(), parameters.mayLoseNodes, !areHarmedDead,
             parameters.budget > 0, !parameters.isBeyondBudget,
             faultRandom.oneIn(3), hasAllVoters, !disaster.isOpen
         else { return }
@@ -172,6 +172,15 @@ extension World {
         }
         if !run(until: now + Self.healingTime, { self.openOrders.isEmpty }), violation == nil {
             isStuck(([unfinished] + openOrders).joined(separator: "; "))
+        }
+        return hasNoVerdict
+    }
+
+    /// Waits until the recovered shards have their transfers and a second voter.
+    private func resumesPayments() -> Bool {
+        guard !waitsAfterLoss.isEmpty else { return true }
+        if !run(until: now + Self.healingTime, { self.waitsAfterLoss.isEmpty }), violation == nil {
+            isStuck((waitsAfterLoss + [unfinished]).joined(separator: "; "))
         }
         return hasNoVerdict
     }

@@ -127,7 +127,12 @@ extension World {
             let isExact =
                 members.voters.count == wanted.count && members.learners.isEmpty
                 || wanted.contains(where: \.isDeadForEver)
-            if !isExact || !wanted.allSatisfy({ $0.isDeadForEver || votes($0, in: placement.shard) }) {
+            // A second voter on one machine would be a quorum there, because the dead node's vote is missing.
+            func mustWait(_ one: Machine) -> Bool {
+                wanted.contains(where: \.isDeadForEver) && members.voters.count < 3 && wanted.count > 1
+                    && members.voters.contains { machine($0.node).site.sharesMachine(with: one.site) }
+            }
+            if !isExact || !wanted.allSatisfy({ $0.isDeadForEver || votes($0, in: placement.shard) || mustWait($0) }) {
                 list.append("shard \(placement.shard) has \(members), and the map wants \(placement.nodes)")
             }
         }
@@ -170,7 +175,8 @@ extension World {
             let raft = group.raft
             var faults = raft.fence.isEmpty ? [] : ["is fenced (\(raft.fence))"]
             if let hole = raft.hole { faults.append("has a hole at \(hole)") }
-            if engine.missingRunRecords(of: group.shard) > 0 { faults.append("lacks runs") }
+            let needsRuns = checker.oneHistory.givenUpThrough[group.shard] == nil
+            if needsRuns, engine.missingRunRecords(of: group.shard) > 0 { faults.append("lacks runs") }
             if raft.isHalted { faults.append("is halted") }
             return faults.isEmpty ? nil : "node \(node), shard \(group.shard) \(faults.joined(separator: " and "))"
         }

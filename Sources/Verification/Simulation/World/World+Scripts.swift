@@ -1,9 +1,10 @@
+import SuanpanBackup
 import SuanpanClearingModel
 import SuanpanRaft
 
 /// The steps of each `WorldScript`.
 extension World {
-    private struct MissedEvent: Error { let event: String }
+    struct MissedEvent: Error { let event: String }
 
     /// The shard that the scripts aim at.
     private var shard: ShardID { ShardID(1) }
@@ -17,14 +18,20 @@ extension World {
             switch script {
             case .leaderRemovesItself: try crashLeavingLeader()
             case .daysCloseOutOfOrder: try closeDaysOutOfOrder()
+            case .withdrawalsAreLost: try loseWithdrawals()
+            case .survivorLacksRuns: try loseDisksDuringRefill()
+            case .holeEndsLog, .backupFillsHole: try damageOnlySurvivor()
+            case .shardStaysDown: try goOnWithoutShard()
             case .replicaReturnsAtOnce: try takeReplicaBack()
             case .staleLeaderReturns: try bringStaleLeaderBack()
+            case .moveWithinMachine: try loseVoterDuringMove()
             case .leaderInheritsMove: try crashLeaderBeforeMove()
             case .moveAfterCompaction: try moveCompactedShard()
             case .repairedReplicaRestarts: try restartAroundRepair()
             case .onlyCheckpointsRemain: try eraseLogOfLeader()
             case .onlyLogIsEmptied: try emptyOnlySegment()
             case .oldImageMeetsLaggard: try copyBackBesideLaggard()
+            case .rehearsalLeavesDisk: try restoreTwice()
             case .leaderLosesRuns: try eraseRunsOfLeader()
             case .replicaWithoutRunsLeads: try electReplicaWithoutRuns()
             case .creditsOvertakeCutOff: try delayCutOffs()
@@ -37,12 +44,12 @@ extension World {
     // MARK: Events
 
     /// Runs the world up to the first step after which the event has happened.
-    private func wait(_ event: String, _ hasHappened: () -> Bool) throws(MissedEvent) {
+    func wait(_ event: String, _ hasHappened: () -> Bool) throws(MissedEvent) {
         guard run(until: now + 60_000_000, pause: 0, hasHappened) else { throw MissedEvent(event: event) }
         trace.add(.notice, at: now, node: 0, 0, "script: \(event)")
     }
 
-    private func waitForDecisions(_ count: Int) throws(MissedEvent) {
+    func waitForDecisions(_ count: Int) throws(MissedEvent) {
         let goal = latencies.count + count
         try wait("\(count) more payments are decided") { latencies.count >= goal }
     }
@@ -54,7 +61,7 @@ extension World {
     }
 
     /// The node's replica of the shard; `nil` if it does not run.
-    private func raft(on machine: Machine, of shard: ShardID = ShardID(1)) -> RaftInspection? {
+    func raft(on machine: Machine, of shard: ShardID = ShardID(1)) -> RaftInspection? {
         guard let engine = machine.engine, engine.isRunning else { return nil }
         return (0..<engine.inspectedGroups).lazy.map(engine.inspectGroup).first { $0.shard == shard }?.raft
     }
@@ -67,7 +74,7 @@ extension World {
         }
     }
 
-    private func reconnect() {
+    func reconnect() {
         network.heal()
         kickWires()
     }
@@ -79,6 +86,30 @@ extension World {
         separate(leader, from: machines)
         try wait("the leader has entries of its own") { raft(on: leader)?.durableIndex ?? .zero >= goal }
         return leader
+    }
+
+    // MARK: Money
+
+    private func loseWithdrawals() throws(MissedEvent) {
+        let client = clients[clients.count - 1]
+        func order(_ amount: UInt64, isWithdrawal: Bool) throws(MissedEvent) {
+            for owner in client.agent!.depositors.owners {
+                client.agent!.order(amount, of: owner, isWithdrawal: isWithdrawal, in: self)
+            }
+            try wait("the transfers have ended") { openOrders.isEmpty }
+        }
+        try order(100_000_000_000, isWithdrawal: false)
+        try waitForDecisions(50)
+        crash(machines[2], power: false, downFor: nil)
+        try order(50_000, isWithdrawal: true)
+        for node in machines.indices { network.block(machines.count + client.number, node, by: 1) }
+        for one in machines.prefix(2) { wipe(one, downFor: 100_000) }
+        start(machines[2])
+        callOperators(isForced: false)
+        try wait("the recovered shard has its voters") { !disaster.wantsRecovery && hasAllVoters }
+        _ = run(until: now + 2_000_000)
+        reconnect()
+        try wait("the shard takes payments again") { waitsAfterLoss.isEmpty }
     }
 
     // MARK: Elections and moves
@@ -121,6 +152,24 @@ extension World {
         try wait("the move begins") { checker.members[shard.position].replica(on: spare.node) != nil }
     }
 
+    private func loseVoterDuringMove() throws(MissedEvent) {
+        let (victim, leaver, heir) = (machines[1], machines[2], machines[4])
+        // The first spare is as empty, but its machine has a replica that stays.
+        add([machines[3], heir], after: 1_000, rebalance: false)
+        try wait("the spares have joined") { machines.allSatisfy { $0.engine?.census.reports.count == machines.count } }
+        mapEditor.append(.decommission([leaver.node]), as: .decommission)
+        try wait("the move is planned") { map.wanted(shard).contains(heir.node) }
+        heir.diskStalledUntil = now + 8_000_000
+        try wait("the directory has three voters") { checker.members[0].voters.count == 3 }
+        wipe(victim, downFor: 1_000)
+        try wait("the lost voter is removed") { checker.members[shard.position].voters.count == 2 }
+        crash(victim, power: false, downFor: nil)
+        // The new replica catches up in this time, and must not vote yet.
+        _ = run(until: max(now, heir.diskStalledUntil) + 3_000_000)
+        start(victim)
+        try wait("the new replica votes") { votes(heir, in: shard) }
+    }
+
     private func crashLeavingLeader() throws(MissedEvent) {
         let leader = machines[0]
         let successor = machines[1]
@@ -153,13 +202,17 @@ extension World {
         try wait("the replica votes again") { shards.allSatisfy { votes(leaver, in: $0) } }
     }
 
-    private func moveCompactedShard() throws(MissedEvent) {
+    func compactLogs() throws(MissedEvent) {
         // A day is forgotten when it is settled, and a later one closes.
         for _ in 1...3 {
             sleep(days: 1)
             try waitForDecisions(200)
         }
         try wait("the logs are compacted") { living.allSatisfy { raft(on: $0)?.start ?? .zero > .zero } }
+    }
+
+    private func moveCompactedShard() throws(MissedEvent) {
+        try compactLogs()
         let spare = machines[3]
         spare.diskSlowness = 30
         add([spare], after: 1_000, rebalance: false)
@@ -257,6 +310,59 @@ extension World {
         }
         try waitForDecisions(100)
         victim.diskSlowness = 1
+    }
+
+    // MARK: Rehearsals
+
+    /// The rehearsal is a second world with the same seed. So both have the same state up to its restore.
+    private func restoreTwice() throws(MissedEvent) {
+        func awaitWholeBackup() {
+            // The map may change meanwhile.
+            repeat { awaitBackup() } while !hasUsableBackup && violation == nil
+        }
+        awaitWholeBackup()
+        if disaster.isRehearsal {
+            disaster.random = parameters.draws.stream("rehearsal")
+            loseCities()
+            return try wait("the rehearsal has restored") { map.epoch > .zero && !disaster.isOpen }
+        }
+        let rehearsal = World(parameters: parameters)
+        rehearsal.disaster.isRehearsal = true
+        if let violation = rehearsal.run().violation {
+            return fail(violation.invariant, violation.rule, "in the rehearsal: \(violation.details)")
+        }
+        let spare = machines[0]
+        func insertRehearsalDisk() {
+            insert(rehearsal.machines[0].disk.image(), of: nil, into: spare, downFor: 1_000)
+            spare.replica = rehearsal.machines[0].replica
+            spare.hasRehearsalDisk = true
+        }
+        try waitForDecisions(50)
+        awaitWholeBackup()
+        loseCities()
+        insertRehearsalDisk()
+
+        disaster.wantsRecovery = false
+        disaster.usesBackup = false
+        try wait("the backup refuses the rehearsal") {
+            if let saved = backup?.lineage, saved != map.lineage {
+                checker.report(OneHistory.self, "the backup follows a rehearsal into epoch \(saved.newest)")
+            }
+            return backup?.problem == .otherHistory(spare.node, rehearsal.map.lineage.newest)
+        }
+        callOperators(isForced: false)
+        disaster.usesBackup = true
+        try wait("the real restore is done") { map.epoch > .zero && !disaster.isOpen }
+
+        insertRehearsalDisk()
+        try wait("all nodes name the split") {
+            if machines.dropFirst().contains(where: { spare.engine?.isConnected(to: $0.node) == true }) {
+                checker.report(OneHistory.self, "node \(spare.node) is connected to a node of a sibling epoch")
+            }
+            return machines.allSatisfy { $0.engine?.splits.first?.kind == .otherHistory }
+        }
+        try waitForDecisions(50)
+        wipe(spare, downFor: 1_000)
     }
 
     // MARK: Windows and days

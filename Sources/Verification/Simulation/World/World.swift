@@ -96,7 +96,8 @@ package final class World {
             let site = sites.isEmpty ? (city: "city-\(n % 3)", dataCentre: "dc-\(n % 6)") : sites[n - 1]
             return TopologyNode(
                 id: NodeID(UInt32(n)), city: site.city, dataCentre: site.dataCentre, address: "127.77.0.\(n)",
-                port: 7_400, adminPort: 7_401)
+                port: 7_400, adminPort: 7_401,
+                machine: parameters.machineNames.isEmpty ? nil : parameters.machineNames[n - 1])
         }
         let nodes = Array(all.prefix(parameters.nodes))
         do throws(PlacementError) {
@@ -146,6 +147,7 @@ package final class World {
             clients.append(SimulatedClient(number: number, role: role, world: self, recent: recent, seed: seed))
         }
         checker.hasGoneBack = { [unowned self] in historyHasGoneBack() }
+        checker.centralBank = { [unowned self] in clients.last?.agent?.bank }
     }
 
     /// The first violation of an invariant, or of another rule of the world.

@@ -38,6 +38,7 @@ extension DirectoryLeader {
     }
 
     private func requestPage() {
+        if context.map.isDown(recalling.wanted.shard) { return turnToNextShard() }
         guard now >= recalling.due, let node = links.leaders[recalling.wanted.shard]?.node else { return }
         recalling.due = now + .milliseconds(200)
         recalling.wanted.after = certainVersion()
@@ -54,8 +55,12 @@ extension DirectoryLeader {
         recalling.recall.add(page)
         recalling.due = now
         guard !page.hasMore else { return recalling.wanted.position += page.records.count }
-        recalling.wanted = RecallRequest(shard: page.shard.next)
-        guard !replicas.groups.isClearing(page.shard.next) else { return }
+        turnToNextShard()
+    }
+
+    private func turnToNextShard() {
+        recalling.wanted = RecallRequest(shard: recalling.wanted.shard.next)
+        guard !replicas.groups.isClearing(recalling.wanted.shard) else { return }
         let changes = recalling.recall.changes(for: ledger, after: certainVersion())
         recalling.changes = changes[...]
         if !changes.isEmpty { context.emit(.directoryRecalled, ["changes": "\(changes.count)"]) }

@@ -105,7 +105,7 @@ final class DirectoryLeader: NodePart {
         waiting.removeFirst()
         switch reply {
         case .change(let result): links.send(result, to: command.reply)
-        case .window(let result): links.send(result, to: command.reply)
+        case .window(let result): links.send(result.named(by: context.map), to: command.reply)
         case .map(let result): links.send(result, to: command.reply)
         }
     }

@@ -66,6 +66,9 @@ final class DuplicateCheck: NodePart {
         if !search.isUnreadable { check.locate(&search) }
         guard !search.isUnreadable else {
             RareEvent.runUnavailable.happened()
+            if replicas.hasGivenUpPast(check.shard), check.expire(unreadableIn: search) {
+                return locate(check, RunSearch(check.shard))
+            }
             return finish(check, isUnreadable: true)
         }
         guard !search.needsDisk else {
@@ -127,10 +130,12 @@ final class DuplicateCheck: NodePart {
     }
 
     /// Requests records that could not be read from another replica. If no replica has them, the whole request is
-    /// refused, because without the original there is no exact status.
+    /// refused, because without the original there is no exact status. For a given-up original, the index must do.
     private func unreadable(_ read: Read, _ why: String) {
         if requestFromPeer(for: read) { return }
         let check = read.check
+        let sender = links.connections[check.request.reply.connection]?.authority
+        if replicas.hasGivenUpPast(check.shard), check.resolveFromIndex(for: sender) { return replyOrWait(check) }
         let ordinal = check.ordinals.first.map { "\($0)" } ?? ""
         context.emit(.originalUnreadable, of: check.shard.shard, ["ordinal": ordinal, "reason": why])
         finish(check, isUnreadable: true)
@@ -144,6 +149,9 @@ final class DuplicateCheck: NodePart {
         check.ended()
         links.release(request)
         if isUnreadable {
+            if check.kind != .submit, replicas.hasGivenUpPast(check.shard) {
+                return replicas.refuse(request.reply, shard: shard, .unavailableForGood)
+            }
             return replicas.refuse(
                 request.reply, shard: shard, .unavailable, inDoubt: check.kind == .submit,
                 message: "the record of an earlier decision cannot be read on this replica")

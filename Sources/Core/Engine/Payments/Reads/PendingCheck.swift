@@ -92,6 +92,32 @@ final class PendingCheck {
         ordinals = open.map { Ordinal(decisions[$0.position].index) }[...]
     }
 
+    /// The submitted records of closed days whose sorted runs were given up end as `expired`. Their request is logged,
+    /// so a refusal would leave its other records in doubt. Returns whether there were any.
+    func expire(unreadableIn search: RunSearch) -> Bool {
+        guard kind == .submit else { return false }
+        let lost = unlocated.filter { one in search.fails { _ = shard.ledger.lookup(one.record.id, in: $0) } }
+        let positions = Set(lost.map(\.position))
+        for (position, _) in lost { decisions[position].statusCode = SubmitStatus.expired.rawValue }
+        unlocated.removeAll { positions.contains($0.position) }
+        return !lost.isEmpty
+    }
+
+    /// Completes the decision of the first open record, whose original was given up. It keeps the outcome that the
+    /// index has, and gets no position. Returns `false` if the request wants the original itself.
+    ///
+    /// Only the original could show that a sender whom the id does not name may learn the outcome, that a claim is the
+    /// sender's own, or that a payment is the one that an inquiry asks about. Those end as `expired`.
+    func resolveFromIndex(for sender: Authority?) -> Bool {
+        guard kind != .fetch, let (slot, record) = open.popFirst(), ordinals.popFirst() != nil else { return false }
+        let maySee = sender?.maySee(record.id) == true && !record.id.isClaim && record.kind != .inquiry
+        let outcome = maySee ? decisions[slot].outcome : nil
+        decisions[slot] = Decision(
+            outcome: outcome ?? .unsupported, status: !maySee ? .expired : kind == .submit ? .duplicate : .decided,
+            slot: 0, window: .zero, index: .zero, shard: shard.shard, ledgerTime: .zero)
+        return true
+    }
+
     /// Completes the decision of the first open record with the data of its original.
     ///
     /// Anybody can send an authorisation response with any id, and name itself as the creditor. And anybody can

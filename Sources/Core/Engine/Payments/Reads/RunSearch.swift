@@ -16,6 +16,8 @@ struct RunSearch {
     var horizon: Ordinal?
     /// Whether a run that may have one of the keys is missing or damaged.
     fileprivate(set) var isUnreadable = false
+    /// The keys for which a run is missing or damaged.
+    fileprivate(set) var unreadable: Set<IndexKey> = []
     /// The keys that need a read. The results of a look-up count only if there are none.
     fileprivate var wanted: [(kind: RunKind, key: IndexKey, ordinals: Range<Ordinal>)] = []
     /// The runs below this ordinal were searched, and have these of the request's keys.
@@ -35,6 +37,21 @@ struct RunSearch {
 
     var needsDisk: Bool { !wanted.isEmpty }
 
+    fileprivate mutating func cannotRead(_ key: IndexKey) {
+        isUnreadable = true
+        unreadable.insert(key)
+    }
+
+    /// Whether a look-up asks for one of the unreadable keys.
+    func fails(_ lookUp: (RunFinder) -> Void) -> Bool {
+        var hasFailed = false
+        lookUp { _, key, _ in
+            hasFailed = hasFailed || unreadable.contains(key)
+            return nil
+        }
+        return hasFailed
+    }
+
     /// Returns what the sorted runs are known to have for a key, and notes if that needs the disk. See `RunFinder`.
     mutating func find(_ kind: RunKind, _ key: IndexKey, in ordinals: Range<Ordinal>) -> IndexItem? {
         if searchedBelow < ordinals.upperBound {
@@ -44,7 +61,7 @@ struct RunSearch {
             switch probesLeft < 0 ? .needsRead : runs.probe(key, in: rest, isBlind: isBlind) {
             case .absent: break
             case .needsRead: wanted.append((kind, key, rest))
-            case .unknown: isUnreadable = true
+            case .unknown: cannotRead(key)
             }
         }
         return found.isEmpty ? nil : found[Key(kind: kind, key: key)]
@@ -121,7 +138,7 @@ final class PageReads: NodePart {
                 switch finding {
                 case .item(let item?): job.search.found[RunSearch.Key(kind: kind, key: key)] = item
                 case .item(nil): break
-                case .unreadable: job.search.isUnreadable = true
+                case .unreadable: job.search.cannotRead(key)
                 }
                 count -= pages
                 job.reading -= 1

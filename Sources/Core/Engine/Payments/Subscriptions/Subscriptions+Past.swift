@@ -70,6 +70,9 @@ struct PastEntries {
 ///                                                                       └──no──▶ live
 /// ```
 extension Subscriptions {
+    /// Stands for the code of an outcome that was given up. No final slot has this one.
+    private static let unknownOutcome = Outcome.reserved.rawValue
+
     /// The feed has a backlog, so it joins the queue.
     func fallBehind(_ feed: Feed) {
         feed.state = .behind
@@ -212,7 +215,8 @@ extension Subscriptions {
         let shard = waiting.shard
         let rest = waiting.rest
         shard.idRuns.readOutcomes(rest) { [unowned self] outcomes in
-            guard let outcomes = outcomes ?? outcomesInMemory(rest, of: shard) else {
+            guard let outcomes = outcomes ?? outcomesInMemory(rest, of: shard) ?? givenUpOutcomes(rest, of: shard)
+            else {
                 _ = shard.feeds.endRead()
                 for feed in past.take()?.feeds ?? [] where feed.state == .reading {
                     leave(feed, "this replica lacks the outcomes of old payments: try another one")
@@ -223,6 +227,14 @@ extension Subscriptions {
             past?.isReadingOutcomes = false
             continueScan()
         }
+    }
+
+    /// `unknownOutcome` for the first of these ordinals, if their sorted run was given up.
+    private func givenUpOutcomes(_ ordinals: Range<Ordinal>, of shard: ClearingShard) -> [UInt8]? {
+        let gap = shard.idRuns.gaps(below: shard.ledger.border).first { $0.overlaps(ordinals) }
+        guard let gap, gap.lowerBound <= ordinals.lowerBound, replicas.hasGivenUpPast(shard) else { return nil }
+        let count = min(gap.upperBound, ordinals.upperBound).rawValue - ordinals.lowerBound.rawValue
+        return Array(repeating: Self.unknownOutcome, count: Int(count))
     }
 
     /// Whether new payments come before a feed that stands here: the node is busy, and the feed misses much. Feeds that
@@ -246,7 +258,7 @@ extension Subscriptions {
             feeds.find(payment, ordinal, .reading, audiences)
             guard !feeds.found.isEmpty else { continue }
             // Without the index of its day, nobody knows any more whether this record decided something.
-            guard !ledger.isExpired(payment.id.day) else {
+            guard !ledger.isExpired(payment.id.day), code != Self.unknownOutcome else {
                 for (feed, _) in feeds.found { miss(feed) }
                 continue
             }
@@ -272,10 +284,10 @@ extension Subscriptions {
     }
 
     /// Whether the log has everything that the retained days need. Then payments that it lacks belong to days that are
-    /// no longer retained.
+    /// no longer retained, or were given up.
     private func isComplete(_ shard: ClearingShard) -> Bool {
         replicas.isLogBegun(of: shard.group) && replicas.log.holes(of: shard.shard).isEmpty
-            && replicas.missingEntries(of: shard).isEmpty
+            && (replicas.missingEntries(of: shard).isEmpty || replicas.hasGivenUpPast(shard))
     }
 
     /// The log does not have these payments. Either they are too old, or only this replica lacks them.

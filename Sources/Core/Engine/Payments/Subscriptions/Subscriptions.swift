@@ -79,8 +79,16 @@ final class Subscriptions: NodePart {
             return refuse(
                 .unavailable, "this node cannot serve feeds of shard \(subscription.shard) now: try another replica")
         }
-        guard subscription.epoch <= shard.ledger.epoch else {
+        guard subscription.epoch.number <= shard.ledger.epoch else {
             return refuse(.unavailable, "the cursor is of epoch \(subscription.epoch), which this node does not have")
+        }
+        // A number that the lineage skips is that of a real epoch which only the central bank had recorded.
+        let namesake = context.map.lineage.epochs.first { $0.number == subscription.epoch.number }
+        guard subscription.epoch.random == 0 || namesake ?? subscription.epoch == subscription.epoch else {
+            return refuse(
+                .wrongCluster,
+                "the cursor is of epoch \(subscription.epoch), which is another history than that of this node: check "
+                    + "the addresses, or subscribe from the start and compare your books")
         }
         let end = shard.ledger.nextOrdinal
         let loss = loss(before: subscription, in: shard.ledger, context.map)
@@ -118,11 +126,11 @@ final class Subscriptions: NodePart {
 
     /// The point to which a cursor goes back; `nil` = the shard has everything before the cursor.
     private func loss(before subscription: Subscribe, in ledger: ShardLedger, _ map: ClusterMap) -> EpochStart? {
-        guard subscription.epoch < ledger.epoch, subscription.next != Subscribe.now else { return nil }
-        var shared = ledger.lastShared(with: subscription.epoch)
+        let epoch = subscription.epoch.number
+        guard epoch < ledger.epoch, subscription.next != Subscribe.now else { return nil }
+        var shared = ledger.lastShared(with: epoch)
         for loss in map.losses
-        where loss.shard == subscription.shard && loss.epoch > subscription.epoch && loss.certain <= shared.nextOrdinal
-        {
+        where loss.shard == subscription.shard && loss.epoch > epoch && loss.certain <= shared.nextOrdinal {
             shared.nextOrdinal = loss.certain
             shared.ledgerTime = min(shared.ledgerTime, loss.certainAt)
         }

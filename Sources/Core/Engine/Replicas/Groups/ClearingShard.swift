@@ -32,6 +32,7 @@ final class ClearingShard {
     var backfillAfter = MonotonicTime(0)
     /// Whether a round has asked the peers for all that this ledger lacks.
     var hasTriedBackfill = false
+    var shortage = Shortage()
     /// Duplicate checks and reads of runs that are under way. The replica is not removed before they end.
     var searches = 0
     var load = Load()

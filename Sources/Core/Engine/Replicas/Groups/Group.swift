@@ -65,6 +65,8 @@ final class Group {
     var isCheckpointing = false
     /// The log segment that was active when the newest checkpoint was taken.
     var checkpointSegment: UInt64 = 0
+    /// The day of the last checkpoint, or of the replica's start.
+    var checkpointDay = BusinessDay(rawValue: 0)
     /// The replica's fence as last written to the log.
     var savedFence: Fence
     /// The date that an operator has confirmed; see `awaitsDate`.
