@@ -62,6 +62,17 @@ struct ExampleTests {
         #expect(!commands.isEmpty)
         for command in commands { try shell.run(command) }
     }
+
+    /// All commands run in one shell, which stops at the first failure.
+    @Test func thePageOnBackupAndDisastersCanBeFollowed() throws {
+        defer { shell.end() }
+        let text = try String(contentsOfFile: "\(CommandHelp.repository)/docs/operating/disasters.md", encoding: .utf8)
+        let commands = text.matches(of: /(?s)```sh\n(.*?)```/).map { String($0.1) }.joined()
+        let setUp = #"set -ex; trap 'kill $(jobs -p) || :' EXIT; ln -s "$SUANPAN_DIR" .suanpan"#
+        let out = try shell.run("bash " + shell.cluster.file("page.sh", setUp + "\n" + commands)).out
+        #expect(out.contains("1 lost payment, in 3 files") && out.contains(",CNY,3.00,"), "\(out)")
+        for log in (1...3).map(shell.cluster.log) { #expect(!log.contains(".swift:"), "\(log.suffix(4_000))") }
+    }
 }
 
 /// A reader's shell: `suanpan` is in its PATH, and it has a new workspace and the repository's folder `cluster`.
@@ -104,8 +115,8 @@ private struct ExampleShell {
         // A measurement on a busy machine may be inconclusive.
         let isMeasurement = command.contains(/^suanpan (load|bench|plan|chaos|demo)/)
         var codes: [Int32] = sign != nil ? [0, 130] : isMeasurement ? [0, 3] : [0]
-        // A short plan may find only a range, or a rate for which no machine is enough. It still has a forecast.
-        if command.hasPrefix("suanpan plan"), outcome.out.contains(/^(Buy|You need)/) { codes += [1, 2] }
+        // A short plan on a busy machine may fail its self-check, or miss the SLO.
+        if command.hasPrefix("suanpan plan"), outcome.out.hasPrefix("No advice") { codes += [1, 2] }
         #expect(codes.contains(outcome.code), "'\(command)' ended with \(outcome.code)\n\(outcome.out)\(outcome.error)")
         return outcome
     }
@@ -117,7 +128,7 @@ private struct ExampleShell {
         if words.first == "console" { return "http://" }
         if words.first == "gateway", !words.contains("add"), !words.contains("card-link") { return "listening" }
         if words.starts(with: ["simulate", "issuer"]) { return "listens" }
-        if words.first == "backup", !words.contains("verify") { return "is current" }
+        if words.first == "backup", !words.contains("verify"), !words.contains("rehearse") { return "is current" }
         if words.first == "node" { return "node_waiting" }
         let isEndless =
             words.starts(with: ["payment", "subscribe"]) || words.contains("--follow") || words.contains("--watch")

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// `suanpan plan` with very short trials. How they end depends on what else the machine does, so no test expects a
-/// certain rate or verdict. There must be a forecast in every case.
+/// certain rate or verdict.
 extension TimedProcesses {
     private static let generous = ["--slo", "p50=2s", "--errors", "10%"]
 
@@ -10,17 +10,21 @@ extension TimedProcesses {
         let place = try DiskPlace()
         defer { place.end() }
         let (file, page) = ("\(place.clusters)/run.json", "\(place.clusters)/page.html")
-        let flags = ["--budget", "10s", "--peak", "100", "--out", file, "--report", page] + Self.generous
+        let flags = ["--budget", "30s", "--peak", "100", "--out", file, "--report", page] + Self.generous
         let outcome = try place.launch(["plan"] + flags).wait(seconds: 300)
-        #expect((0...3).contains(outcome.code) && outcome.out.hasPrefix("Buy "), "\(outcome)")
+        #expect(outcome.out.hasPrefix(outcome.code == 0 ? "Buy 3 machines" : "No advice: the self-check"), "\(outcome)")
         #expect(try place.leftovers == ["page.html", "run.json"])
 
-        let other = try place.run([
-            "plan", "--from", file, "--survive", "city+node", "--machine", "memory=1G", "--json",
-        ])
-        let forecast = try #require(other.json["forecast"] as? [String: Any], "\(other)")
-        #expect((1...2).contains(other.code) && forecast["replicas"] as? Int == 5 && forecast["buy"] != nil, "\(other)")
-        #expect((other.json["plan"] as? [String: Any])?["mix"] as? String == "clearing")
+        let other = try place.run(["plan", "--from", file, "--survive", "city+machine", "--json"])
+        let forecast = try JSONDecoder().decode(PlanResult.self, from: Data(other.out.utf8)).forecast
+        #expect(other.code == outcome.code && forecast.selfCheck.runs.count == 3, "\(other)")
+        // Bytes do not depend on the machine's speed. A payment has two records of about a hundred bytes.
+        #expect((150...350).contains(forecast.model.peerBytes.perLeader), "\(forecast.model)")
+        if let command = forecast.command {
+            let words = command.split(separator: " ").dropFirst().map(String.init)
+            let made = try place.run(words + ["--dir", "\(place.clusters)/advised"])
+            #expect(made.code == 0 && command.contains("--replicas 5"), "\(made)")
+        }
         let comparison = try place.run(["chaos", "report", file, file, "--output", page])
         #expect(comparison.code == 0, "\(comparison)")
     }
@@ -38,15 +42,30 @@ extension TimedProcesses {
             return try String(contentsOfFile: "/proc/\(pid)/cmdline", encoding: .utf8)
         }
         let usual = try banks()
-        let child = try place.launch(["plan", "--budget", "30s", "--out", "\(place.clusters)/run.json"] + dir)
-        try eventually("the first reference", seconds: 180) {
+        let child = try place.launch(
+            ["plan", "--budget", "30s", "--out", "\(place.clusters)/run.json"] + Self.generous + dir)
+        try eventually("a trial without a city", seconds: 180) {
             guard child.isRunning else { throw Failure("the plan is over already: \(try child.wait())") }
-            return child.error.contains(" TPS; ")
+            return child.error.contains("a city lost")
         }
         #expect(try banks().contains("--latency"))
         child.signal(SIGINT)
         let outcome = try child.wait()
-        #expect(outcome.code == 130 && outcome.out.contains(/^(Buy|You need)/), "\(outcome)")
+        #expect(outcome.code == 130 && outcome.out.hasPrefix("No advice"), "\(outcome)")
         #expect(try banks() == usual)
+        try eventually("all nodes", seconds: 60) { try place.run(["cluster", "status"] + dir).code == 0 }
     }
+}
+
+private struct PlanResult: Decodable {
+    struct Cost: Decodable { let perLeader: Double }
+    struct Model: Decodable { let peerBytes: Cost }
+    struct Run: Decodable { let name: String }
+    struct SelfCheck: Decodable { let runs: [Run] }
+    struct Forecast: Decodable {
+        let model: Model
+        let selfCheck: SelfCheck
+        let command: String?
+    }
+    let forecast: Forecast
 }

@@ -85,8 +85,9 @@ extension TimedProcesses {
         #expect(chaos.out.contains("no audit has checked"), "\(chaos)")
 
         let plan = try run(
-            "plan", "--budget", "10s", "--mix", "transfers", "--slo", "p50=2s", "--errors", "10%", "--peak", "100",
+            "plan", "--budget", "30s", "--mix", "transfers", "--slo", "p50=2s", "--errors", "10%", "--peak", "100",
             "--out", "\(cluster.root)/plan.json")
-        #expect((0...3).contains(plan.code) && plan.out.hasPrefix("You need "), "\(plan)")
+        #expect(plan.out.hasPrefix(plan.code == 0 ? "You need 3 machines" : "No advice: the self-check"), "\(plan)")
+        #expect(plan.error.contains("With a city lost: "), "\(plan)")
     }
 }

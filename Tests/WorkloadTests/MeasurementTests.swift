@@ -45,23 +45,6 @@ struct MeasurementTests {
         #expect(result.acceptedInTime <= all.filter { !$0.isWarmUp }.reduce(0) { $0 + $1.accepted })
     }
 
-    @Test("a warm-up ends early if somebody says so")
-    func shortWarmUp() async throws {
-        let cluster = try LoopbackCluster()
-        defer { try? cluster.stop() }
-        var configuration = try Self.bureau(cluster, .rate(2_000, seconds: 7_200))
-        configuration.warmUpSeconds = 3_600
-        configuration.intervalSeconds = 0.1
-        let isWarmUp = Mutex<[Bool]>([])
-        configuration.interval = { interval in isWarmUp.withLock { $0.append(interval.isWarmUp) } }
-        configuration.endsWarmUp = { isWarmUp.withLock { $0.count >= 2 } }
-        configuration.stops = { isWarmUp.withLock { $0.count >= 6 ? 1 : 0 } }
-        let result = try await LoadRunner.run(configuration)
-        // The end of the warm-up closes a third interval.
-        #expect(isWarmUp.withLock { $0.prefix(5) } == [true, true, true, false, false])
-        #expect(result.accepted > 0 && result.unknown == 0)
-    }
-
     @Test("as many payments are in flight as configured", arguments: [1, 40])
     func window(count: Int) async throws {
         let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(20), holdsUntil: count))

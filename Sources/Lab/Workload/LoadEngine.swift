@@ -147,7 +147,7 @@ final class LoadEngine: ClientDriverOwner {
             }
         case .running:
             stopIfRequested(now)
-            if !isWarm, (now - start).nanoseconds >= warmUp || configuration.endsWarmUp() { measure(now) }
+            if !isWarm, (now - start).nanoseconds >= warmUp { measure(now) }
             if now >= nextReport { report(now) }
             // With a rate, payments leave once a millisecond, so that many of them share one write. Without a rate, new
             // payments leave as soon as replies arrive. A load that is behind waits for its tick too: otherwise NIO

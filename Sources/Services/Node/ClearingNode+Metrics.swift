@@ -24,6 +24,10 @@ extension ClearingNode {
             Meter("suanpan_cpu_seconds_total", "User and system CPU time of the process.") { _ in
                 Double(ProcessClock.cpu) / 1e9
             },
+            // The event loop's own thread makes the page.
+            Meter("suanpan_loop_cpu_seconds_total", "CPU time of the event loop, which can use at most one core.") {
+                _ in Double(ProcessClock.threadCPU) / 1e9
+            },
             Meter("suanpan_cpu_cores", "CPU cores that the process may use.") { _ in
                 ProcessInfo.processInfo.activeProcessorCount
             },
@@ -71,6 +75,7 @@ extension ClearingNode {
             Meter(
                 "suanpan_log_written_bytes_total", "Bytes written to the data directory.", \.diskStatistics.bytesWritten
             ),
+            Meter("suanpan_log_appended_bytes_total", "Bytes appended to the log.", \.diskStatistics.bytesAppended),
             Meter("suanpan_log_syncs_total", "fdatasync and fsync calls.", \.diskStatistics.syncs),
             .histogram("suanpan_log_write_seconds", "Latency of one gather write.", \.diskStatistics.writeTime),
             .histogram("suanpan_log_sync_seconds", "Latency of one sync.", \.diskStatistics.syncTime),

@@ -3,7 +3,6 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanExperiments
-import SuanpanFaults
 import SuanpanText
 import SuanpanWorkload
 import SuanpanWorkspace
@@ -12,34 +11,30 @@ struct PlanCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "plan", abstract: "Measure a cluster's capacity, and say which machines to buy.",
         discussion: """
-            This makes clusters of its own, searches for the highest throughput within the service level objective \
-            (SLO) while banks authorise, powers off a node and a city, and removes everything again. By default it \
-            takes half an hour, and the machine should do nothing else. Ctrl-C forecasts from what is known so far.
+            This makes a cluster of three nodes, and measures its service against the offered load: whole, and with a \
+            city lost. It fits a model to that, checks the model against further runs, and removes everything again. \
+            That takes about five minutes, in which the machine should do nothing else.
 
-            The advice ends with the commands that carry it out: 'cluster add-node' for the cluster in --dir, or else \
-            'cluster create'.
+            The result stays in a file. --from answers other questions from it, without a new measurement, and \
+            'suanpan chaos report' compares two. docs/operating/capacity-planning.md explains the advice.
 
-            The result stays in a file. --from evaluates it for other requirements, without a new measurement, \
-            and 'suanpan chaos report' compares two. docs/operating/capacity-planning.md explains the forecast.
-
-            There is a forecast with each of these exit codes: 0 it rests on an exact rate, 1 no size of --machine \
-            fits or the cluster misses the SLO, 2 it rests on a range or an assumption, 3 on a lower bound, \
-            130 interrupted.
+            Exit codes: 0 there is a checked advice, 1 no trial met the service level objective (SLO) or no cluster \
+            is enough, 2 the self-check failed or was made for another SLO, 130 interrupted.
 
             Example:
-              suanpan plan --budget 20s --slo p99=200ms --peak 5000 --growth 40%
+              suanpan plan --budget 20s --peak 5000 --growth 40%
             """)
     @OptionGroup var requirements: PlanFlags
     @Option(
         in: DurationOption(seconds: 10)...DurationOption(argument: "24h")!,
-        help: "How long to measure. Under 10m, only the whole cluster is measured. Default: 30m.")
+        help: "About how long to measure. Longer trials are less noisy. Default: 5m.")
     var budget: DurationOption?
     @Option(help: "The payments: clearing (most need authorisation) or transfers (none does). Default: clearing.")
     var mix: LoadMix?
     @Option(
         help: """
-            Measure the cluster in this workspace, and leave it running. Meanwhile, its simulated banks respond at \
-            once. Default: new clusters of six nodes.
+            Measure the cluster in this workspace, and leave it running. It gets millions of test payments, and \
+            loses a city for a while. Default: new clusters.
             """, completion: .directory)
     var dir: String?
     @Option(
@@ -88,39 +83,29 @@ struct PlanCommand: AsyncParsableCommand {
             try FileSystem.of(disk)?.check(disk, flag: existing == nil ? "--out" : "--dir")
         }
         let (plan, failure) = try await interruptible {
-            try await PlanRun.measure(
-                empty, in: existing ?? Workspace(path: "\(file).cluster"), isOwn: existing == nil,
-                seconds: budget?.seconds ?? 1_800, log: Terminal.note)
+            try await PlanStage.measure(
+                empty, in: existing ?? Workspace(path: "\(file).cluster"), budget: budget?.seconds ?? 300,
+                log: Terminal.note)
         }
-        if let failure, plan.references.isEmpty { throw failure }
+        if let failure, plan.trials.isEmpty { throw failure }
         try OutputFile.write(JSON.text(RunFile(plan: plan)), to: file)
+        if plan.isComplete {
+            Terminal.note("for other questions: suanpan plan --from \(file.shellWord)")
+            Terminal.note("")
+        }
         let verdict = try forecast(plan, requirements)
-        Terminal.note("to change the requirements without measuring: suanpan plan --from \(file.shellWord)")
         if let failure { throw failure }
         return verdict
     }
 
     /// The `PlanRecord` of a run that has measured nothing yet.
     private func record(_ requirements: PlanRequirements, _ existing: Workspace?) async throws -> PlanRecord {
-        let cluster = try existing.map { PlanRecord.Cluster(try $0.topology()) } ?? PlanRecord.Cluster(PlanRun.shape)
+        let cluster = try existing.map { ClusterShape(try $0.topology()) } ?? ClusterShape()
         let command = (["suanpan"] + CommandLine.arguments.dropFirst()).map(\.shellWord).joined(separator: " ")
         var record = PlanRecord(command: command, cluster: cluster, requirements: requirements)
-        record.running = try existing.map { .init(flag: $0.dirOption, cities: try $0.topology().nodes.map(\.city)) }
+        record.dirOption = existing?.dirOption
         record.mix = mix ?? record.mix
         record.conditions["commit"] = await BenchCommand.commit()
         return record
-    }
-}
-
-extension PlanRecord.Cluster {
-    fileprivate init(_ topology: ClusterTopology) {
-        self.init(
-            nodes: topology.nodes.count, cities: Set(topology.nodes.map(\.city)).count, shards: topology.shardCount,
-            replicas: topology.placements[0].nodes.count)
-    }
-
-    fileprivate init(_ shape: Scenario.Cluster) {
-        let cities = Set(shape.places.map { $0.city })
-        self.init(nodes: shape.nodes, cities: cities.count, shards: shape.shards, replicas: shape.replicas)
     }
 }

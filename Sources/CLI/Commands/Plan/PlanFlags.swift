@@ -6,34 +6,35 @@ import SuanpanText
 
 /// The requirements of a plan. `nil` = the flag was not given.
 package struct PlanFlags: ParsableArguments {
-    @Option(help: "The latency objective. Default: p99=20ms, which means 99% within 20 ms.", transform: objective)
-    var slo: (quantile: Double, milliseconds: Double)?
+    @Option(help: "The latency objective. Default: p99=500ms, which means 99% within 500 ms.", transform: objective)
+    var slo: (quantile: ServiceLevelObjective.Quantile, milliseconds: Double)?
     @Option(
         help: "The error budget: the share of payments that are refused or time out. Default: 0.01%",
-        transform: { try share($0[...], upTo: 10) })
+        transform: { try share($0, in: 0...10) })
     var errors: Double?
     @Option(in: 1...10_000_000, help: "The TPS in the busiest hour of a usual day. Default: 80000")
     var peak: Int?
     @Option(in: 1...10_000_000, help: "The mean TPS of a day. Default: a quarter of --peak.") var average: Int?
-    @Option(in: 1.0...10, help: "The peak of the busiest day of the year, as a multiple of --peak. Default: 1.6")
+    @Option(in: 1.0...10, help: "The peak of the busiest day of the year, as a multiple of --peak. Default: 1")
     var events: Double?
-    @Option(help: "Growth in a year, or a low, a middle and a high one. Default: 30%,40%,60%", transform: rates)
-    var growth: PlanRequirements.Growth?
+    @Option(help: "The growth in a year. Default: 40%", transform: { try share($0, in: 0...300) })
+    var growth: Double?
+    @Option(
+        help: "The share of all payments that the largest debtor pays. Default: as in the measured load.",
+        transform: { try share($0, in: 1...100) })
+    var largestDebtor: Double?
     @Option(in: 1...5, help: "The planning horizon, in years. Default: 3") var years: Int?
     @Option(help: "What the cluster must survive. Default: a city, if the replicas allow it.")
     var survive: PlanRequirements.Survival?
     @Option(
         help: """
-            A machine that you can buy, and its price an hour: cores=8,memory=64G,disk=2T,price=0.50. speed=1.5 means \
-            faster cores than the measured ones. Repeat the option to compare sizes. Default: five sizes, 32G to 512G.
-            """, transform: size)
-    var machine: [PlanRequirements.Machine] = []
+            The machine that you can buy. With price=0.50, for an hour, the advice has the cost. \
+            Default: cores=8,memory=64G,disk=16T
+            """,
+        transform: { try pairs($0, ["cores": 1...1_024, "memory": sizes, "disk": sizes, "price": 0...10_000]) })
+    var machine: [String: Double]?
     @Option(help: "The retention of payments after their business day. Default: 2d", transform: days)
     var retain: Int?
-    @Option(
-        help: "The failures of a machine and of a city per year. Default: node=1,city=0.1",
-        transform: { try pairs($0, ["node": 0...1_000, "city": 0...1_000]) })
-    var faults: [String: Double]?
 
     package init() {}
 
@@ -43,24 +44,30 @@ package struct PlanFlags: ParsableArguments {
     package func read(_ earlier: PlanRequirements? = nil, date: UInt64) throws(Failure) -> PlanRequirements {
         var new = earlier ?? PlanRequirements(date: date)
         if let slo {
-            new.quantile = slo.quantile
-            new.milliseconds = slo.milliseconds
+            new.slo.quantile = slo.quantile
+            new.slo.milliseconds = slo.milliseconds
         }
         // `--peak` is today's rate, so it also replaces the date of the earlier measurement.
         if let peak {
+            new.average = new.average.map { $0 / new.peak * Double(peak) }
             new.peak = Double(peak)
             new.date = date
         }
-        new.errors = errors ?? new.errors
+        new.slo.errors = errors ?? new.slo.errors
         new.average = average.map { Double($0) } ?? new.average
         new.events = events ?? new.events
         new.growth = growth ?? new.growth
         new.years = years ?? new.years
         new.survive = survive ?? new.survive
-        if !machine.isEmpty { new.machines = machine }
+        new.largestDebtor = largestDebtor ?? new.largestDebtor
+        if let machine {
+            new.machine.cores = machine["cores"].map { Int($0) } ?? new.machine.cores
+            new.machine.memoryBytes = machine["memory"] ?? new.machine.memoryBytes
+            new.machine.diskBytes = machine["disk"] ?? new.machine.diskBytes
+            // An earlier price was that of another machine.
+            new.machine.price = machine["price"]
+        }
         new.retainedDays = retain ?? new.retainedDays
-        new.faults.node = faults?["node"] ?? new.faults.node
-        new.faults.city = faults?["city"] ?? new.faults.city
         if let average = new.average, average > new.peak {
             throw Failure.usage(
                 "--average \(Int(average)) is above --peak \(Int(new.peak)): give the mean of a whole day")
@@ -74,47 +81,22 @@ extension PlanRequirements.Survival: ExpressibleByArgument {}
 /// The allowed sizes of memory and disk, in bytes.
 private let sizes = 1e9...1e17
 
-private func size(_ text: String) throws -> PlanRequirements.Machine {
-    let ranges = ["cores": 0.1...1_024, "speed": 0.1...100, "memory": sizes, "disk": sizes, "price": 0...10_000]
-    let values = try pairs(text, ranges)
-    var machine = PlanRequirements.Machine()
-    machine.cores = values["cores"] ?? machine.cores
-    machine.speed = values["speed"] ?? machine.speed
-    machine.memoryBytes = values["memory"] ?? machine.memoryBytes
-    machine.diskBytes = values["disk"] ?? machine.diskBytes
-    machine.price = values["price"]
-    return machine
-}
-
-private func objective(_ text: String) throws -> (quantile: Double, milliseconds: Double) {
-    // A load measures only these quantiles.
-    let quantiles = ["p50": 0.5, "p90": 0.9, "p99": 0.99, "p99.9": 0.999, "p99.99": 0.9999]
+private func objective(_ text: String) throws -> (quantile: ServiceLevelObjective.Quantile, milliseconds: Double) {
     let parts = text.split(separator: "=").map(String.init)
-    guard parts.count == 2, let quantile = quantiles[parts[0]], let seconds = Double(seconds: parts[1]), seconds > 0
+    guard parts.count == 2, let quantile = ServiceLevelObjective.Quantile(rawValue: parts[0]),
+        let seconds = Double(seconds: parts[1]), (0.0001...60).contains(seconds)
     else {
-        let names = quantiles.keys.sorted().joined(separator: ", ")
+        let names = ServiceLevelObjective.Quantile.allCases.map(\.rawValue).joined(separator: ", ")
         throw ValidationError("give a quantile and a time, such as p99=20ms. The quantiles are \(names)")
     }
     return (quantile, (seconds * 1_000).rounded(places: 3))
 }
 
-private func share(_ text: Substring, upTo most: Int) throws -> Double {
-    guard text.hasSuffix("%"), let value = Double(text.dropLast()), (0...Double(most)).contains(value) else {
-        throw ValidationError("give 0% to \(most)%")
+private func share(_ text: String, in range: ClosedRange<Double>) throws -> Double {
+    guard text.hasSuffix("%"), let value = Double(text.dropLast()), range.contains(value) else {
+        throw ValidationError("give \(Int(range.lowerBound))% to \(Int(range.upperBound))%")
     }
     return (value / 100).rounded(places: 8)
-}
-
-private func rates(_ text: String) throws -> PlanRequirements.Growth {
-    let rates = try text.split(separator: ",").map { try share($0, upTo: 300) }.sorted()
-    guard rates.count == 1 || rates.count == 3 else {
-        throw ValidationError("give one growth, as in 50%, or three, as in 30%,40%,60%")
-    }
-    var growth = PlanRequirements.Growth()
-    growth.low = rates[0]
-    growth.middle = rates[rates.count / 2]
-    growth.high = rates[rates.count - 1]
-    return growth
 }
 
 private func days(_ text: String) throws -> Int {

@@ -7,6 +7,7 @@ package struct EngineMetrics: Sendable {
     package internal(set) var connectionsClosed: UInt64 = 0
     package internal(set) var bytesReceived: UInt64 = 0
     package internal(set) var bytesSent: UInt64 = 0
+    package internal(set) var bytesSentToPeers: UInt64 = 0
     package internal(set) var malformedFrames: UInt64 = 0
     package internal(set) var truncatedFrames: UInt64 = 0
     package internal(set) var submittedRecords: UInt64 = 0

@@ -14,6 +14,8 @@ final class Links: NodePart {
 
     let context: NodeContext
     let topologyDigest: TopologyDigest
+    /// `Hello.process` of this node.
+    private let process: UInt64
     private(set) var connections = ConnectionTable()
     var clientLimits = ClientLimits()
     var clientReach: ClientReach
@@ -24,6 +26,8 @@ final class Links: NodePart {
     init(_ context: NodeContext) {
         self.context = context
         topologyDigest = TopologyDigest(context.map)
+        var random = SeededRandom(seed: ~context.configuration.seed)
+        process = random.next()
         clientReach = ClientReach(now: context.now)
         leaders = LeaderTable(shards: context.configuration.topology.placements.count)
         let nodes = context.map.topology.nodes.map(\.id)
@@ -76,6 +80,7 @@ final class Links: NodePart {
         guard let connection = connections[id] else { return [] }
         connection.isDirty = false
         context.metrics.bytesSent += UInt64(connection.output.byteCount)
+        if case .peer = connection.kind { context.metrics.bytesSentToPeers += UInt64(connection.output.byteCount) }
         return connection.output.drain()
     }
 
@@ -182,10 +187,12 @@ final class Links: NodePart {
 
     private func sendHello(_ connection: Connection, as side: Hello.Side) {
         let cluster = context.configuration.topology.cluster
-        let hello = Hello(
+        var hello = Hello(
             cluster: cluster, side: side, replica: me, name: "suanpan node \(me)", mapNumber: context.map.number,
             digest: topologyDigest
         )
+        hello.lineage = context.map.lineage
+        hello.process = process
         send(hello, to: ReplyAddress(connection: connection.id, request: 0))
     }
 
@@ -229,6 +236,14 @@ final class Links: NodePart {
                 return turnAway(connection, .unauthorised, "hello as a node that the certificate does not name")
             }
             if connection.dialled == nil { sendHello(connection, as: .peer) }
+            connection.process = hello.process
+            peer(replica.node)?.claimants.heard(hello.process, in: hello.lineage, now: now)
+            if hello.lineage.isSibling(of: context.map.lineage) {
+                return turnAway(
+                    connection, .wrongCluster,
+                    "node \(replica.node) in epoch \(hello.lineage.newest) has another history than node \(me.node) "
+                        + "in epoch \(context.map.lineage.newest): see 'suanpan cluster status'")
+            }
             return peerOpened(replica, mapNumber: hello.mapNumber, connection)
         }
     }

@@ -14,6 +14,7 @@ extension Engine {
             Meter("suanpan_connections_closed_total", "Connections closed.", \.metrics.connectionsClosed),
             Meter("suanpan_received_bytes_total", "Plaintext bytes received.", \.metrics.bytesReceived),
             Meter("suanpan_sent_bytes_total", "Plaintext bytes sent.", \.metrics.bytesSent),
+            Meter("suanpan_peer_sent_bytes_total", "Plaintext bytes sent to other nodes.", \.metrics.bytesSentToPeers),
             Meter(
                 "suanpan_malformed_frames_total", "Frames that do not follow the protocol.", \.metrics.malformedFrames),
             Meter(
@@ -132,6 +133,10 @@ extension Engine {
             Meter("suanpan_scrub_age_seconds", "Time since the scrubber's last whole pass, or since the start.") {
                 ($0.now - $0.scrubber.finishedAt).milliseconds / 1_000
             },
+            Meter(
+                "suanpan_backup_age_seconds",
+                "The age of the newest backup that has told this node that it can be restored. Absent without one."
+            ) { $0.backup?.ageSeconds },
 
             // Runs
             Meter("suanpan_run_page_reads_total", "Pages of runs read for look-ups.", \.metrics.pageReads),

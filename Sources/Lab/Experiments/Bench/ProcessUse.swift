@@ -8,8 +8,14 @@ package struct ProcessUse: Codable, Hashable, Sendable {
     package var cpu = ProcessCPU()
     /// Bytes that the kernel wrote to disk for this process: log, checkpoints, prepared log files.
     package var writtenBytes: UInt64 = 0
-    /// Syncs of the log, from the node's own metrics.
+    /// Syncs of the log. This and the next four are from a node's own metrics.
     package var syncs: UInt64 = 0
+    /// The CPU time of the event loop, and the time in which the log thread was busy, in nanoseconds.
+    package var loopTime: UInt64 = 0
+    package var diskTime: UInt64 = 0
+    /// Bytes appended to the log, and sent to other nodes.
+    package var logBytes: UInt64 = 0
+    package var peerBytes: UInt64 = 0
     /// Memory at the time of the last reading.
     package var residentBytes: UInt64 = 0
 
@@ -19,10 +25,15 @@ package struct ProcessUse: Codable, Hashable, Sendable {
 
     /// What a node says about itself. All its CPU time counts as user time.
     package init(metrics page: String) {
-        func sample(_ name: String) -> Double { page.sample("suanpan_\(name)") ?? 0 }
+        let samples = page.metricSums
+        func sample(_ name: String) -> Double { samples[Substring("suanpan_\(name)")] ?? 0 }
         cpu.user = UInt64(sample("cpu_seconds_total") * 1e9)
         writtenBytes = UInt64(sample("log_written_bytes_total"))
         syncs = UInt64(sample("log_syncs_total"))
+        loopTime = UInt64(sample("loop_cpu_seconds_total") * 1e9)
+        diskTime = UInt64(sample("log_thread_busy_seconds_total") * 1e9)
+        logBytes = UInt64(sample("log_appended_bytes_total"))
+        peerBytes = UInt64(sample("peer_sent_bytes_total"))
         residentBytes = UInt64(sample("resident_bytes"))
     }
 
@@ -38,7 +49,16 @@ package struct ProcessUse: Codable, Hashable, Sendable {
 
     /// What adds up while a process runs.
     private static var sums: [WritableKeyPath<ProcessUse, UInt64>] {
-        [\.cpu.user, \.cpu.system, \.writtenBytes, \.syncs]
+        [\.cpu.user, \.cpu.system, \.writtenBytes] + metrics
+    }
+
+    private static var metrics: [WritableKeyPath<ProcessUse, UInt64>] {
+        [\.syncs, \.loopTime, \.diskTime, \.logBytes, \.peerBytes]
+    }
+
+    /// Copies the counters that only a node's own metrics have.
+    mutating func takeMetrics(from other: ProcessUse) {
+        for counter in Self.metrics { self[keyPath: counter] = other[keyPath: counter] }
     }
 
     /// What a process has used between two readings.
@@ -53,9 +73,12 @@ package struct ProcessUse: Codable, Hashable, Sendable {
 }
 
 extension String {
-    /// The value of a metric without labels, in a page of metrics.
-    func sample(_ name: String) -> Double? {
-        let line = utf8.split(separator: UInt8(ascii: "\n")).first { $0.starts(with: "\(name) ".utf8) }
-        return line.flatMap { Double(Substring($0.dropFirst(name.utf8.count + 1))) }
+    /// The value of each metric in a page of metrics, added up over its labels.
+    var metricSums: [Substring: Double] {
+        utf8.split(separator: UInt8(ascii: "\n")).reduce(into: [:]) { sums, line in
+            guard line.first != UInt8(ascii: "#"), let space = line.lastIndex(of: UInt8(ascii: " ")) else { return }
+            let name = line[..<(line.firstIndex(of: UInt8(ascii: "{")) ?? space)]
+            sums[Substring(name), default: 0] += Double(Substring(line[space...].dropFirst())) ?? 0
+        }
     }
 }

@@ -2,48 +2,58 @@ import SuanpanClearingModel
 import SuanpanReports
 import SuanpanText
 
-/// The report of `suanpan plan`: one HTML file with the advice, the forecast, every trial and the conditions.
+/// The report of `suanpan plan`: one HTML file with the curve, the advice, the self-check and every trial.
 package enum PlanPage {
     package static func html(_ record: PlanRecord, _ requirements: PlanRequirements) -> String {
         let forecast = Forecast(record, requirements)
-        let leads = Page.paragraphs(forecast.conclusion.dropFirst(), look: "lead")
-        let warnings: [Markup] = forecast.warnings.map { "<p>\(Mark.doubt.around($0))</p>\n" }
-        let tables: [Markup] = forecast.sections.map { "<h2>\($0.title)</h2>\n\(table($0.header, $0.rows))" }
-        let commands: [Markup] = forecast.commands.map { "<code class='command'>\($0)</code>\n" }
-        let end: Markup = forecast.commandsTitle.map { "<h2>Commands</h2>\n<p>\($0)</p>\n\(commands)" } ?? ""
+        let command: Markup = forecast.command.map { "<code class='command'>\($0)</code>\n" } ?? ""
+        let check: Markup = forecast.check.map { table($0.table.header, $0.table.rows) } ?? ""
+        let trials = record.trials.map {
+            [$0.purpose.isCheck ? "self-check" : "measurement"] + $0.cells(requirements.slo)
+        }
+        let conditions = record.allConditions.sorted(by: <).map { [$0.key, $0.value] }
+        let begun = ["begun", WallTime(milliseconds: record.requirements.date).minute]
         let body: Markup = """
-            <h1>\(forecast.conclusion[0])</h1>
-            \(leads)<code class='command'>\(record.command)</code>
-            \(warnings)\(growth(forecast))\(tables)\(latencies(record))\(trials(record))\(conditions(record))\(end)
+            <h1>Capacity plan</h1>
+            \(curves(record, requirements.slo))<h2>Advice</h2>
+            \(Page.paragraphs(forecast.conclusion.prefix(1), look: "lead"))\
+            \(Page.paragraphs(forecast.conclusion.dropFirst() + forecast.assumptions))\(command)<h2>Self-check</h2>
+            \(Page.paragraphs(forecast.findings))\(check)<h2>Model</h2>
+            \(table([], record.figures.map { [$0.name, $0.text($0.value)] }))<h2>All trials</h2>
+            \(table(["part"] + Trial.columns, trials))<h2>Conditions</h2>
+            \(table([], conditions + [begun]))<code class='command'>\(record.command)</code>
+
             """
         return Page(title: forecast.conclusion[0], body: body).html
     }
 
-    private static func trials(_ record: PlanRecord) -> Markup {
-        let rows = record.trials.map { trial in
-            [
-                trial.loss.name, trial.rate.rate, Readable.seconds(trial.seconds),
-                Readable.milliseconds(trial.latencyMs), Readable.milliseconds(trial.p50Ms),
-                Readable.milliseconds(trial.p99Ms), trial.availability.text, Readable.seconds(trial.nodeSeconds),
-                Readable.seconds(trial.throttledSeconds), trial.text(record.slo),
-            ]
+    /// Served load, latency and availability, one above the other, against the offered load.
+    private static func curves(_ record: PlanRecord, _ slo: ServiceLevelObjective) -> Markup {
+        let curves = Trial.Loss.allCases.map { record.curve($0, slo) }.filter { !$0.trials.isEmpty }
+        let trials = curves.flatMap(\.trials)
+        guard let highest = trials.map(\.rate).max() else { return "" }
+        let offered = Axis(.linear(to: 1.05 * highest), text: Readable.whole)
+        func series(_ value: (Trial) -> Double?) -> [Series] {
+            curves.map { curve in
+                let points = curve.trials.map { Series.Point($0.rate, value($0)) }
+                return Series(curve.loss.name, curve.loss == .nothing ? .blue : .orange, points)
+            }
         }
-        guard !rows.isEmpty else { return "" }
-        let header = [
-            "cluster", "TPS", "measured for", "latency", "p50", "p99", "availability", "CPU time", "throttled",
-            "result",
-        ]
-        return "<h2>All trials</h2>\n\(table(header, rows))"
-    }
-
-    private static func conditions(_ record: PlanRecord) -> Markup {
-        let rows = record.allConditions.sorted(by: <).map { [$0.key, $0.value] }
-        let references = record.references.map(\.rate).joined(separator: ", ")
-        let more = [
-            ["begun", WallTime(milliseconds: record.started).minute],
-            ["maximum throughput", references.isEmpty ? "not measured" : "\(references) TPS"],
-        ]
-        return "<h2>Conditions</h2>\n\(table(["condition", "value"], rows + more))"
+        let served = Chart(
+            "Served, TPS", series(\.served), on: offered, scale: .linear(to: 1.05 * highest), text: Readable.whole)
+        let latencies = ServiceLevelObjective.Quantile.allCases.filter([.p50, .p99, slo.quantile].contains).map { one in
+            let scale = Scale.logarithmic(for: trials.map { $0.latency(one) } + [slo.milliseconds])
+            var chart = Chart(
+                "Latency, \(one.rawValue)", series { $0.latency(one) }, on: offered, scale: scale,
+                text: Readable.milliseconds)
+            if one == slo.quantile { chart.limit = (slo.milliseconds, "SLO: \(slo.name)") }
+            return chart
+        }
+        let availability = Chart(
+            "Availability", series(\.availability.share), on: offered, scale: .linear(to: 1), text: \.percent)
+        let note = ["The offered load grows from left to right, in TPS."] + curves.map(\.text)
+        let charts = ([served] + latencies + [availability]).map(\.markup)
+        return Page.plot("The measured curve", note: note.joined(separator: " "), charts + [offered.labels])
     }
 
     private static func table(_ header: [String], _ rows: [[String]]) -> Markup {

@@ -9,78 +9,90 @@ import SuanpanText
 import SuanpanWorkload
 import SuanpanWorkspace
 
-/// The testbed of a plan, and what it has lost at the moment.
-///
-/// A cluster that belongs to the plan is replaced by a new one when it has filled the disk or the memory, and after a
-/// loss. That is quicker than to wait until the lost nodes have caught up.
-final class PlanStage {
-    /// The nodes together may use this part of the CPUs. The rest is for the load, the banks and the kernel.
-    private static let nodesPart = 0.7
-    /// A trial may take so many times as much memory and disk as usual.
-    private static let reserve = 1.25
+/// The real processes on which a plan runs its trials: clusters of its own, or one that runs already.
+package final class PlanStage: TrialCluster {
+    /// More bytes than a payment takes on the disk of one replica.
+    private static let roomPerPayment = 450.0
 
-    let workspace: Workspace
-    let mix: LoadMix
-    let log: @Sendable (String) -> Void
-    /// Each node's share of the CPUs. `nil` = all nodes use all CPUs.
-    let cpus: Double?
-    private(set) var testbed: Testbed
-    var loss = Trial.Loss.nothing
-    var footprint = Footprint()
-    /// Whether the cluster has taken payments.
-    var isUsed = false
+    private let workspace: Workspace
+    private let log: Testbed.Log
+    /// The cluster and the load of every trial. It has no banks, because the stage's banks serve all trials.
+    private var scenario = Scenario(name: "trial")
+    private var testbed: Testbed
+    private var loss = Trial.Loss.nothing
+    private var lostNodes: [NodeID] = []
     /// The simulated banks that ran in a cluster that does not belong to the plan.
     private var earlierBanks: Child?
+    /// About how many payments the cluster has decided.
+    private var payments = 0.0
+    private var index: StorageCost.Index?
 
-    /// - Parameter isOwn: whether a new cluster is made in the workspace. Otherwise one runs there.
-    init(in workspace: Workspace, isOwn: Bool, mix: LoadMix, log: @escaping @Sendable (String) -> Void) async throws {
+    /// Fills in a `PlanRecord`. After an error or an interruption, it has what is known so far. No process or
+    /// fault stays behind. The files of a cluster stay only if it has failed, because its logs say why.
+    ///
+    /// - Parameters:
+    ///   - workspace: has the running cluster, if the record has a `dirOption`. Otherwise new clusters are made there.
+    ///   - budget: about how many seconds the whole run takes.
+    package static func measure(
+        _ record: PlanRecord, in workspace: Workspace, budget: Double, log: @escaping Testbed.Log
+    ) async throws -> (record: PlanRecord, failure: (any Error)?) {
+        if record.dirOption != nil, workspace.admin.processes == nil, try workspace.supervision() == nil {
+            return try await Supervisor.visit(workspace) { _ in
+                try await measure(record, in: workspace, budget: budget, log: log)
+            }
+        }
+        let stage = try await PlanStage(for: record, in: workspace, log: log)
+        let run = PlanRun(record, on: stage, budget: budget, log: log)
+        var failure: (any Error)?
+        do {
+            try await stage.startBanks()
+            try await run.measure()
+        } catch {
+            failure = error
+        }
+        await stage.end(keepsFiles: failure != nil && !Task.isShuttingDownGracefully)
+        var result = run.record
+        result.index = stage.index
+        result.isElsewhere = stage.testbed.isElsewhere
+        result.conditions["machine"] = result.isElsewhere ? Host.elsewhere : Host.machine
+        return (result, failure)
+    }
+
+    private init(for record: PlanRecord, in workspace: Workspace, log: @escaping Testbed.Log) async throws {
         self.workspace = workspace
-        self.mix = mix
         self.log = log
-        if isOwn {
-            let share = (Self.nodesPart * Double(Host.processors) / Double(PlanRun.shape.nodes)).rounded(places: 2)
-            cpus = (try? CPULimits.check(cpus: share)) == nil ? nil : share
-            log("making a cluster of \(PlanRun.shape.nodes) nodes in \(workspace.root)")
-            testbed = try await Testbed.start(for: Self.scenario(mix), in: workspace, cpus: cpus)
-        } else {
-            let attached = try await Testbed.attach(to: workspace, log: log)
-            cpus = try await attached.isElsewhere ? Self.cores(in: workspace) : workspace.status().cpuLimit?.cpus
-            testbed = attached
+        scenario.load.mix = record.mix.rawValue
+        guard record.dirOption == nil else {
+            testbed = try await Testbed.attach(to: workspace, log: log)
             let children = try await testbed.supervisor.children()
             earlierBanks = children.first { $0.isRunning && $0.name == Child.banks().name }?.child
+            return
         }
+        var cluster = Scenario.Cluster()
+        cluster.nodes = record.cluster.nodes
+        cluster.sites = "\(record.cluster.cities)x1"
+        cluster.shards = record.cluster.shards
+        scenario.cluster = cluster
+        log("making a cluster of \(cluster.nodes) nodes in \(workspace.root)")
+        testbed = try await Testbed.start(for: scenario, in: workspace)
     }
 
-    /// The fewest cores that a node on another machine has. Nodes with the same address share them.
-    private static func cores(in workspace: Workspace) async throws -> Double? {
-        let nodes = try Nodes(of: workspace)
-        let pages = await nodes.metrics()
-        return nodes.topology.nodes.compactMap { node in
-            let neighbours = nodes.topology.nodes.count { $0.address == node.address }
-            return pages[node.id]?.sample("suanpan_cpu_cores").map { $0 / Double(neighbours) }
-        }.min()
-    }
-
-    /// The scenario of a trial. It starts no banks, because the stage's banks serve all trials.
-    static func scenario(_ mix: LoadMix) -> Scenario {
-        var scenario = Scenario(name: "trial")
-        scenario.load.mix = mix.rawValue
-        return scenario
-    }
+    private var needsBanks: Bool { scenario.load.mix == LoadMix.clearing.rawValue }
 
     /// Starts banks that respond at once, in place of the usual ones. A bank's own time would hide the cluster's.
-    func startBanks() async throws {
-        guard mix == .clearing else { return }
+    private func startBanks() async throws {
+        guard needsBanks else { return }
         try await cancelWhenGracefulShutdown { [testbed] in
             try await testbed.supervisor.start(.banks(["--latency", "0", "--bookings"]))
             try await testbed.supervisor.awaitBanks()
         }
     }
 
-    /// Removes a cluster that belongs to the plan. Another one gets its banks back.
-    func end() async {
-        await testbed.remove()
-        guard !testbed.isOwn, mix == .clearing else { return }
+    /// Removes a cluster that belongs to the plan. Another one gets its nodes and its banks back.
+    private func end(keepsFiles: Bool) async {
+        if keepsFiles { await testbed.close() } else { await testbed.remove() }
+        if keepsFiles, testbed.isOwn { log("the cluster's files and logs stay in \(workspace.root)") }
+        guard !testbed.isOwn, needsBanks else { return }
         // This has a task of its own, because the caller's may be cancelled.
         let restoring = Task { [supervisor = testbed.supervisor, earlierBanks] in
             guard let earlierBanks else { return try await supervisor.stop(Child.banks().name) }
@@ -89,97 +101,132 @@ final class PlanStage {
         if case .failure(let error) = await restoring.result { log("the banks are not as they were: \(error)") }
     }
 
-    /// Removes all payments, if the cluster belongs to the plan. With many payments it is slower.
-    func empty() async throws {
-        guard testbed.isOwn, isUsed else { return }
-        await testbed.remove()
-        testbed = try await Testbed.start(for: Self.scenario(mix), in: workspace, cpus: cpus)
-        try await startBanks()
-        isUsed = false
-        footprint.nodesStart()
-        // The new cluster loses the same as the old one.
-        guard loss != .nothing else { return }
-        _ = try await testbed.supervisor.inject(try await powerOff(loss))
-        try await testbed.supervisor.awaitLeaders()
+    // MARK: - Trials
+
+    package func maximumRate(seconds: Double) async throws -> Double {
+        var experiment = try await experiment(at: nil, seconds: seconds)
+        // With more in flight, authorisation requests would time out in the queues of a slow cluster.
+        experiment.scenario.load.inFlight = 8_192
+        // A busy machine may decide nothing for seconds. So the load continues until it has a rate, or is hopeless.
+        experiment.scenario.load.payments = 1_000
+        experiment.isOver = { $0.tenths.last?.end ?? 0 > seconds + 60 }
+        return try await run(experiment).load.servedPerSecond
     }
 
-    /// Makes sure that disk and memory have room for so many payments. Throws an error if a new cluster has no room
-    /// either.
-    func makeRoom(for payments: Double) async throws {
-        if testbed.isElsewhere { return try await requireDisks(for: payments) }
-        guard let shortage = self.shortage(payments) else { return }
-        guard testbed.isOwn, isUsed else { throw shortage }
-        log("    the earlier payments take too much room: the next trial gets a new cluster")
-        try await empty()
-        if let shortage = self.shortage(payments) { throw shortage }
+    package func trial(at rate: Double, seconds: Double, largestBank: Double?) async throws -> Trial {
+        var experiment = try await experiment(at: rate, seconds: seconds)
+        if let largestBank {
+            experiment.configure = { load in
+                var banks = load.population.banks
+                let others = banks.dropFirst().reduce(0) { $0 + $1.share }
+                for other in banks.indices.dropFirst() { banks[other].share *= (1 - largestBank) / others }
+                banks[0].share = largestBank
+                load.population.banks = banks.filter { $0.share > 0 }
+            }
+        }
+        let run = try await run(experiment)
+        let alive = try await testbed.status().shards.map { shard in
+            let nodes = shard.replicas.filter { !lostNodes.contains($0) }
+            return nodes.filter { $0 == shard.leader } + nodes.filter { $0 != shard.leader }
+        }
+        return Trial(run, loss: loss, alive: alive)
     }
 
-    /// Nodes on other machines report their free space.
-    private func requireDisks(for payments: Double) async throws {
+    /// Single payments, as most clients send them.
+    ///
+    /// - Parameter rate: `nil` = as many as the cluster takes.
+    private func experiment(at rate: Double?, seconds: Double) async throws -> Experiment {
+        var scenario = scenario
+        scenario.load.rate = rate.map { max(1, Int($0.rounded())) }
+        scenario.load.seconds = seconds
+        scenario.load.warmUp = seconds / 6
+        scenario.load.connections = 4 * testbed.topology.nodes.count
+        // Hardly any machine takes half a million single payments a second.
+        try await makeRoom(for: (rate ?? 5e5) * (seconds + scenario.load.warmUp))
+        var experiment = Experiment(scenario, on: testbed)
+        experiment.stopsTestbed = false
+        experiment.heals = false
+        return experiment
+    }
+
+    private func run(_ experiment: Experiment) async throws -> RunRecord {
+        let run = try await experiment.run()
+        if run.interrupted { throw Failure.interrupted }
+        // A trial that a crashed node has ended says nothing about the rate.
+        try await testbed.supervisor.requireChildren(during: "a trial")
+        let acceptedShare = Double(max(run.accepted, 1)) / Double(max(run.accepted + run.rejected, 1))
+        payments += Double(run.warmUpAccepted + run.accepted) / acceptedShare
+        return run
+    }
+
+    /// Reads what the payments so far take in the sorted runs, which hold the records below each shard's horizon.
+    private func measureIndex() async throws {
+        let pages = try await Nodes(of: workspace).metrics().values.map(\.metricSums)
+        func sum(_ name: String) -> Double { pages.reduce(0) { $0 + $1["suanpan_\(name)", default: 0] } }
+        let indexed = sum("shard_horizon") / sum("applied_records_total") * payments * Double(ClusterShape().replicas)
+        // Only in a cluster of the plan are all stored payments known.
+        guard testbed.isOwn, indexed > 0 else { return }
+        index = .init(diskBytes: sum("shard_run_bytes") / indexed, memoryBytes: sum("shard_filter_bytes") / indexed)
+    }
+
+    // MARK: - Changing the cluster
+
+    package func lose() async throws -> Trial.Loss {
+        try await measureIndex()
         let status = try await testbed.status()
-        for node in status.nodes {
-            let part = Double(status.shards.count { $0.replicas.contains(node.id) }) / Double(status.shards.count)
-            let disk =
-                payments * part * Self.reserve * (StorageCost.usualLog + StorageCost.id)
-                + Double(Limits.diskReserveBytes + Limits.segmentBytes)
-            guard let free = node.freeBytes.map({ Double($0) }), free < disk else { continue }
-            throw Failure.configuration(
-                "the disk of node \(node.id) is too small for the next trial: \(free.bytes) are free, and "
-                    + "\(disk.bytes) are needed. Free space, or lower the --budget")
+        guard let busiest = status.busiest, !testbed.isElsewhere || status.allowsFaults else { return .nothing }
+        let city = status.nodes.filter { $0.city == busiest.city }.map(\.id)
+        guard let nodes = [city, [busiest.id]].first(where: { status.warning(without: $0) == nil }) else {
+            return .nothing
         }
+        lostNodes = nodes
+        loss = nodes == city ? .city : .node
+        // The second curve begins as the first did: with empty disks.
+        if testbed.isOwn { try await renew() } else { try await takeLostNodesAway() }
+        return loss
     }
 
-    private func shortage(_ payments: Double) -> Failure? {
-        let topology = testbed.topology
-        let copies = payments * Double(topology.placements[0].nodes.count) * Self.reserve
-        let reserve = Limits.diskReserveBytes + Limits.segmentBytes * topology.nodes.count
-        let disk = copies * (StorageCost.usualLog + StorageCost.id) + Double(reserve)
-        if let free = FileStore.freeBytes(workspace.root).map({ Double($0) }), free < disk {
-            let advice =
-                testbed.isOwn ? "name a file on a larger disk with --out" : "start the cluster on an empty disk"
-            return .configuration(
-                "the disk of \(workspace.root) is too small for the next trial: \(free.bytes) are free, and "
-                    + "\(disk.bytes) are needed. Free space, or \(advice)")
-        }
-        // In a used cluster, the replicas have their memory already.
-        let replicas = isUsed ? 0 : topology.shardCount * topology.placements[0].nodes.count
-        let memory = StorageCost.memory(openIDs: copies, refundRows: 0, replicas: replicas)
-        let free = Double(Host.freeMemoryBytes)
-        guard free < memory else { return nil }
-        return Failure(
-            .experiment,
-            "this machine has too little memory for the next trial: \(free.bytes) are free, and \(memory.bytes) are "
-                + "needed. End other programs")
-    }
-
-    // MARK: - Losses
-
-    /// The nodes that a loss means now: the busiest one, or all in its city. `nil` = shards would stop without them.
-    func nodes(of loss: Trial.Loss) async throws -> [NodeID]? {
-        let status = try await testbed.status()
-        guard let busiest = status.busiest else {
-            throw Failure(.experiment, "no node leads a shard now: 'suanpan cluster status' shows what is wrong")
-        }
-        let nodes = status.nodes.filter { loss == .city ? $0.city == busiest.city : $0.id == busiest.id }
-            .map(\.id)
-        return status.warning(without: nodes) == nil ? nodes : nil
-    }
-
-    func powerOff(_ loss: Trial.Loss) async throws -> Fault {
-        if let nodes = try await nodes(of: loss) { return .powerOff(.list(nodes)) }
-        throw Failure(
-            .experiment, "shards would stop without this \(loss.rawValue): 'suanpan cluster status' shows why")
-    }
-
-    /// Undoes the loss, so that the cluster has all its nodes again.
-    func restore() async throws {
+    package func doubleNodes() async throws -> Bool {
+        guard testbed.isOwn else { return false }
+        scenario.cluster?.nodes *= 2
         loss = .nothing
-        if testbed.isOwn { return try await empty() }
-        log("    waiting until the lost nodes have caught up")
-        try await testbed.supervisor.heal()
-        try await cancelWhenGracefulShutdown { [testbed] in
-            try await testbed.supervisor.awaitHealth(timeout: .seconds(600))
-        }
-        footprint.nodesStart()
+        lostNodes = []
+        try await renew()
+        return true
+    }
+
+    /// Replaces the plan's cluster by an empty one, which has lost the same nodes.
+    private func renew() async throws {
+        await testbed.remove()
+        testbed = try await Testbed.start(for: scenario, in: workspace)
+        payments = 0
+        try await startBanks()
+        if !lostNodes.isEmpty { try await takeLostNodesAway() }
+    }
+
+    private func takeLostNodesAway() async throws {
+        let lost = Target.list(lostNodes)
+        // A service manager would start a killed node again, so nodes on other machines are cut off instead.
+        _ = try await testbed.supervisor.inject(testbed.isElsewhere ? .partition(.around(lost)) : .kill(lost))
+        try await cancelWhenGracefulShutdown { [testbed] in try await testbed.supervisor.awaitLeaders() }
+    }
+
+    /// Makes sure that the disks have room for so many payments. The plan's own cluster is emptied for that.
+    private func makeRoom(for count: Double) async throws {
+        if testbed.isOwn, payments > 0, try await shortage(for: count) != nil { try await renew() }
+        if let shortage = try await shortage(for: count) { throw shortage }
+    }
+
+    private func shortage(for count: Double) async throws -> Failure? {
+        let copies = testbed.isElsewhere ? 1 : testbed.topology.placements[0].nodes.count
+        let needed = count * Double(copies) * Self.roomPerPayment + 2 * StorageCost.reserve
+        let free =
+            testbed.isElsewhere
+            ? try await testbed.status().nodes.compactMap(\.freeBytes).min().map { Double($0) }
+            : FileStore.freeBytes(workspace.root).map { Double($0) }
+        guard let free, free < needed else { return nil }
+        return .configuration(
+            "the disk of \(testbed.isElsewhere ? "a node" : workspace.root) is too small for the next trial: "
+                + "\(free.bytes) are free, and \(needed.bytes) are needed. Free space, or lower the --budget")
     }
 }

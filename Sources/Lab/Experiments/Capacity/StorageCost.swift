@@ -1,34 +1,33 @@
 import SuanpanClearingModel
 
-/// What a node needs for the payments that it keeps, in bytes (docs/internals/decisions/0034-runs.md).
-enum StorageCost {
-    /// The log bytes per payment of the mix `clearing`. Used if an experiment has stored too few payments to measure
-    /// it.
-    static let usualLog = 300.0
+/// What a node needs for the payments that it keeps (docs/internals/decisions/0034-runs.md).
+package enum StorageCost {
+    /// The bytes that a payment takes in the sorted runs of one replica, and in their filters.
+    package struct Index: Codable, Hashable, Sendable {
+        var diskBytes: Double
+        var memoryBytes: Double
+
+        /// What the file format says, for trials that were too short to write a sorted run. A page of 4 KiB has room
+        /// for 255 ids, and is 7/8 full. Each of a payment's two records has a byte for its outcome.
+        static let byFormat = Index(diskBytes: 4_096 / 255 * 8 / 7 + filter + 2, memoryBytes: filter)
+    }
+
+    /// The CPU seconds that a payment costs more on a node with a billion payments than on an empty one. Both figures
+    /// are from "A national day" in docs/concepts/performance.md. A follower only merges sorted runs, as with ascending
+    /// ids. A leader also probes every filter, because ids that a gateway derives from references are random.
+    static let fullFollower = 0.4e-6
+    static let fullLeader = 4.2e-6
+
+    /// Around midnight, this many business days are open. Only their filters are in memory.
+    static let openDays = 2
     /// The part of all payments that are refunds, as in the mix `clearing`.
     static let refunds = 0.03
-
-    /// A key in a filter, in memory and on disk. A 64th of each block is its head.
+    /// The bytes of a key in a filter. A 64th of each block is its head.
     static let filter = Double(Limits.filterBits) / 8 * 64 / 63
-    /// The bytes per id and per refund row in the sorted runs. A page of 4 KiB has room for 255 slots or 127 rows, and
-    /// is 7/8 full. Each ordinal has a byte for its outcome, and a payment with authorisation has two ordinals.
-    static let id: Double = 4_096 / 255 * 8 / 7 + filter + 2
+    /// The bytes of a refund row on disk. A page has room for 127.
     static let refundRow: Double = 4_096 / 127 * 8 / 7 + filter
-
-    /// The memory of a busy replica for its newest ids.
-    static let replica = 60e6
-    static let emptyNode = 5e8
-    /// A merge keeps its inputs until its output is complete. The largest output has so many ordinals.
-    private static let merge = Double((1..<Limits.runLevels).reduce(Limits.runRecords) { n, _ in n * Limits.runFanIn })
-
-    /// Only the filters of open days are in memory.
-    static func memory(openIDs: Double, refundRows: Double, replicas: Int) -> Double {
-        emptyNode + Double(replicas) * replica + (openIDs + refundRows + merge) * filter
-    }
-
-    /// - Parameter log: the bytes of a payment in the log.
-    static func disk(keptIDs: Double, refundRows: Double, log: Double) -> Double {
-        let reserve = Double(Limits.diskReserveBytes + Limits.segmentBytes)
-        return reserve + keptIDs * (log + id) + refundRows * refundRow + merge * id
-    }
+    /// A merge keeps its inputs until its output is complete. The largest output has so many ids.
+    static let merge = Double((1..<Limits.runLevels).reduce(Limits.runRecords) { n, _ in n * Limits.runFanIn })
+    /// The bytes of disk that a node never fills with payments.
+    static let reserve = Double(Limits.diskReserveBytes + Limits.segmentBytes)
 }

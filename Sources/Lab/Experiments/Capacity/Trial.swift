@@ -1,62 +1,125 @@
+import SuanpanClearingModel
+import SuanpanSupervisor
 import SuanpanWorkload
 
-/// What one trial has measured: a load at a fixed rate, on a cluster in a known state.
-///
-/// The runner fills it. Whether the trial passes, and which one comes next, is decided from it alone.
+/// What a load at a fixed rate has measured: the service that payers got, and what each node has used for it.
 package struct Trial: Codable, Hashable, Sendable {
     /// What the cluster had lost during the trial.
     package enum Loss: String, Codable, CaseIterable, Sendable {
         case nothing, node, city
 
-        package var name: String { self == .nothing ? "all nodes" : "one \(rawValue) down" }
+        var name: String { self == .nothing ? "all nodes" : "a \(rawValue) lost" }
     }
 
-    package var loss: Loss
-    /// Payments per second that were due, and how many of them were decided in time.
-    package var rate: Double
-    package var decidedPerSecond = 0.0
-    /// Length of the measurement, without the warm-up.
-    package var seconds: Double
-    /// The latency at the quantile of the SLO, and others for the report. In milliseconds, from the moment when a
-    /// payment was due.
-    package var latencyMs = 0.0
-    package var p50Ms = 0.0
-    package var p99Ms = 0.0
-    /// The part of the time in which the latency was within the SLO.
-    package var shareWithinSLO = 0.0
-    package var availability = Availability()
-    /// The part that the ledger rejected for a reason that the mix does not intend, such as a lack of liquidity. This
-    /// is no error of the SLO, but it is less work than a payment.
-    package var unintended = 0.0
-    /// Payments in flight at the end, and by how many a second their number grew.
-    package var inFlight = 0.0
-    package var growthPerSecond = 0.0
-    /// How busy the load generator's thread was in its busiest second (1 = all the time), and the part of the payments
-    /// that it sent more than 10 ms late.
-    package var generatorBusy = 0.0
-    package var late = 0.0
-    /// CPU time of all nodes, in seconds, and the time in which their share of the CPU was used up.
-    package var nodeSeconds = 0.0
-    package var throttledSeconds = 0.0
+    /// Why a trial has run. Only the first two kinds go into the model, and all others check it.
+    package enum Purpose: String, Codable, Sendable {
+        case curve
+        /// The largest bank pays most, so that what leaders do stands out from what followers do.
+        case uneven
+        case otherRate
+        /// Only the largest bank pays.
+        case hotShard
+        case moreNodes
+        /// Below the predicted capacity, where the SLO should hold.
+        case belowCapacity
+        /// Above the predicted capacity, where it should not.
+        case aboveCapacity
+        /// The required peak, on a cluster that runs already.
+        case peak
 
-    package init(loss: Loss, rate: Double, seconds: Double) {
+        /// The largest bank's share of what all banks pay. `nil` = as usual.
+        var largestBank: Double? { self == .hotShard ? 1 : self == .uneven ? 0.7 : nil }
+        var isCheck: Bool { self != .curve && self != .uneven }
+    }
+
+    /// A node that was alive.
+    package struct Node: Codable, Hashable, Sendable {
+        package var work: NodeWork
+        package var use: NodeUse
+        /// The share of the time in which the log thread waited for the disk.
+        package var diskBusy = 0.0
+        /// The rounds of entries per second, each of which ends with a sync of the log.
+        package var rounds = 0.0
+        package var residentBytes = 0.0
+
+        package init(work: NodeWork, use: NodeUse) {
+            self.work = work
+            self.use = use
+        }
+    }
+
+    package var purpose = Purpose.curve
+    package var loss: Loss
+    /// The offered and the served load, in TPS.
+    package var rate: Double
+    package var served = 0.0
+    /// In milliseconds, from the moment when a payment was due.
+    package var latencies: [ServiceLevelObjective.Quantile: Double] = [:]
+    package var availability = Availability()
+    /// By how many the payments in flight grew each second.
+    package var backlogGrowth = 0.0
+    /// The share of the payments that were rejected for a reason that the load does not intend, such as liquidity.
+    package var unintended = 0.0
+    /// How busy the load generator's thread was, and the cores of the machine of load and banks, from 0 to 1.
+    package var generatorBusy = 0.0
+    package var hostBusy = 0.0
+    /// The cores of that machine that nodes could have used in addition.
+    package var spareCores = 0.0
+    /// The share of the payments that each shard has decided, from shard 1 on.
+    package var shares: [Double] = []
+    package var nodes: [Node] = []
+
+    package init(loss: Loss, rate: Double) {
         self.loss = loss
         self.rate = rate
-        self.seconds = seconds
+    }
+
+    /// Whether the cluster has kept up with the load, whatever the latency was.
+    var isSustained: Bool { served >= 0.95 * rate }
+
+    func latency(_ quantile: ServiceLevelObjective.Quantile) -> Double { latencies[quantile] ?? .infinity }
+}
+
+extension Trial {
+    /// - Parameter alive: the replicas of each shard that were alive, the leader first. It begins with shard 1.
+    package init(_ run: RunRecord, loss: Loss, alive: [[NodeID]]) {
+        let load = run.load
+        self.init(loss: loss, rate: Double(run.rate))
+        served = load.servedPerSecond
+        latencies = [.p50: load.p50Ms, .p90: load.p90Ms, .p99: load.p99Ms, .p999: load.p999Ms, .p9999: load.p9999Ms]
+        availability = load.availability
+        // While the load waits for its last replies, the backlog always shrinks.
+        backlogGrowth = run.tenths.filter { $0.end <= load.seconds }.growthPerSecond
+        unintended = load.unintended
+
+        let seconds = max(load.seconds, 1e-3)
+        generatorBusy = load.generatorBusy
+        hostBusy = Double(run.host.busy + run.host.stolen) / Double(max(run.host.total, 1))
+        spareCores = max(0, Curve.saturated - hostBusy) * Double(Host.processors)
+
+        let accepted = run.acceptedByShard.dropFirst().map { Double($0) }
+        shares = accepted.map { $0 / max(accepted.reduce(0, +), 1) }
+        let work = NodeWork.of(alive, rates: shares.map { $0 * load.decidedPerSecond })
+        nodes = work.sorted { $0.key < $1.key }.compactMap { id, work in
+            guard let process = run.processes[Child.node(id).name] else { return nil }
+            let use = NodeUse(
+                cores: Double(process.cpu.total) / 1e9 / seconds, loop: Double(process.loopTime) / 1e9 / seconds,
+                logBytes: Double(process.logBytes) / seconds, peerBytes: Double(process.peerBytes) / seconds)
+            var node = Node(work: work, use: use)
+            node.diskBusy = Double(process.diskTime) / 1e9 / seconds
+            node.rounds = Double(process.syncs) / seconds
+            node.residentBytes = Double(process.residentBytes)
+            return node
+        }
     }
 }
 
-/// The service level objective (SLO): `p99=20ms`, and how many payments may be left unserved.
-package struct ServiceLevelObjective: Codable, Hashable, Sendable {
-    /// The quantile of the latency that the objective limits, for example 0.99.
-    package var quantile: Double
-    package var milliseconds: Double
-    /// The share of all payments that may be left unserved.
-    package var errors: Double
-
-    package init(quantile: Double = 0.99, milliseconds: Double = 20, errors: Double = 0.0001) {
-        self.quantile = quantile
-        self.milliseconds = milliseconds
-        self.errors = errors
+extension LoadResult {
+    fileprivate var unintended: Double {
+        let invalid: [Outcome] = [.creditorUnknown, .amountZero, .currencyNotAccepted]
+        let others = Outcome.allCases.filter {
+            !invalid.contains($0) && !Outcome.declineReasons.contains($0) && !$0.blamesBank
+        }
+        return Double(others.reduce(0) { $0 + rejected[$1.name, default: 0] }) / Double(max(sent, 1))
     }
 }

@@ -16,6 +16,7 @@ extension Double {
 
     /// A part as `40%` or `0.01%`.
     var percent: String { "\((self * 100).rounded(places: 2).plain)%" }
+    var wholePercent: String { rounded(places: 2).percent }
 
     /// Bytes as `49 GB` or `9.5 TB`.
     var bytes: String {
@@ -30,8 +31,5 @@ extension String {
 }
 
 extension WallTime {
-    /// `2030-02`
-    var month: String { String(date.prefix(7)) }
-
     var year: Int { BusinessDay(at: self, offsetMinutes: 0).civil.year }
 }

@@ -47,15 +47,11 @@ package struct Experiment: Sendable {
     /// Whether all faults end. Otherwise those that outlast the load stay in the testbed, and only `isOver` or the
     /// load's own end ends the run.
     package var heals = true
-    /// A payment that takes longer is late. `nil` = the baseline decides.
-    package var lateLimitMs: Double?
     /// Whether the record has `books`, and the audit covers the notifications. It needs a cluster of its own, and costs
     /// the subscribers some time.
     package var checksBooks = false
     /// Changes the load's configuration after all other settings are applied.
     package var configure: @Sendable (inout LoadConfiguration) -> Void = { _ in }
-    /// Looks at the tenths of the warm-up, and ends it early.
-    package var isWarm: @Sendable ([LoadInterval]) -> Bool = { _ in false }
     /// Called ten times a second with the `RunRecord` so far, which has its tenths and faults. `true` ends the load.
     package var isOver: (@Sendable (RunRecord) -> Bool)?
     /// The run waits for this, so it should be quick. An error ends the run.

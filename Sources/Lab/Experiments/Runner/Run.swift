@@ -74,7 +74,6 @@ final class Run {
         if parties.program != nil { timeline.origin = .infinity }
         let load = try await Self.startLoad(experiment, parties)
         self.load = load
-        if let limit = experiment.lateLimitMs { load.setLateLimit(milliseconds: limit) }
         do {
             clock = try await load.awaitStart()
         } catch {
@@ -99,7 +98,7 @@ final class Run {
         configuration.journalPath = experiment.journal
         configuration.apart = parties.failingBanks.first
         experiment.configure(&configuration)
-        return RunLoad(configuration, isWarm: experiment.isWarm)
+        return RunLoad(configuration)
     }
 
     /// From now on, the run gets what the node logs.
@@ -174,14 +173,14 @@ final class Run {
         if state == .gone, scenario.load.isIdle { skipped += timeline.cutShort() }
     }
 
-    /// Ends the baseline. From now on, a payment is late if it exceeds the experiment's limit: by default twice the
-    /// baseline's median p99, and at least 20 ms.
+    /// Ends the baseline. From now on, a payment is late if it takes over twice the baseline's median p99, and
+    /// over 20 ms.
     func endBaseline() {
         guard !hasBaseline else { return }
         hasBaseline = true
         load.setSection(nil)
         record.steady = min(record.steady, clock.now)
-        record.lateLimitMs = experiment.lateLimitMs ?? max(20, 2 * (load.tenths.map(\.p99Ms).median ?? 0))
+        record.lateLimitMs = max(20, 2 * (load.tenths.map(\.p99Ms).median ?? 0))
         load.setLateLimit(milliseconds: record.lateLimitMs)
     }
 

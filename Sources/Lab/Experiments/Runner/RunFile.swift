@@ -5,7 +5,7 @@ import SuanpanText
 /// The file in which runs are kept: `run.json` of a chaos run, the cases that `suanpan bench --json` prints, or a plan.
 package struct RunFile: Codable, Sendable {
     private struct Head: Decodable { var version: Int }
-    private static let currentVersion = 4
+    private static let currentVersion = 5
 
     private var version = currentVersion
     package var runs: [RunRecord]

@@ -25,7 +25,6 @@ struct RunLoad {
     private struct State {
         var clock: RunClock?
         var warmUp: [LoadInterval] = []
-        var isWarm = false
         var tenths: [LoadInterval] = []
         var accepted: UInt64 = 0
         var acceptedByShard: [UInt64] = []
@@ -45,14 +44,12 @@ struct RunLoad {
     private let shared = Shared()
     private let task: Task<LoadResult, any Error>
 
-    /// - Parameter isWarm: looks at the tenths of the warm-up, and ends it early.
-    init(_ load: LoadConfiguration, isWarm: @escaping @Sendable ([LoadInterval]) -> Bool) {
+    init(_ load: LoadConfiguration) {
         let shared = shared
         var configuration = load
         configuration.intervalSeconds = 0.1
         configuration.slowMs = { shared.state.withLock { $0.lateLimitMs } }
         configuration.section = { shared.state.withLock { $0.section?.rawValue } }
-        configuration.endsWarmUp = { shared.state.withLock { $0.isWarm } }
         // After the plan has ended by itself, a stop would end the wait for the last outcomes.
         configuration.stops = {
             shared.isStopped.load(ordering: .relaxed) && shared.state.withLock { $0.isSending } ? 1 : 0
@@ -64,7 +61,6 @@ struct RunLoad {
             shared.state.withLock { state in
                 if interval.isWarmUp {
                     state.warmUp.append(interval)
-                    state.isWarm = isWarm(state.warmUp)
                     return
                 }
                 var tenth = interval

@@ -32,8 +32,8 @@ struct RunMeter {
             guard var use = ProcessUse.of(child.pid) else { continue }
             let earlier = readings.firstIndex { $0.pid == child.pid }
             // Without its metrics, a node keeps the counters that it had.
-            if let earlier { use.syncs = readings[earlier].last.syncs }
-            if let page = child.node.flatMap({ pages[$0] }) { use.syncs = ProcessUse(metrics: page).syncs }
+            if let earlier { use.takeMetrics(from: readings[earlier].last) }
+            if let page = child.node.flatMap({ pages[$0] }) { use.takeMetrics(from: ProcessUse(metrics: page)) }
             if let earlier {
                 readings[earlier].last = use
             } else {
