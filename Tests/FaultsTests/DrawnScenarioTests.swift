@@ -56,7 +56,7 @@ struct DrawnScenarioTests {
         // Several nodes, or all of them, are more than one victim.
         let single = targets.filter { target in
             switch target {
-            case .node, .site, .busiest, .leader: true
+            case .node, .site, .machine, .busiest, .leader: true
             case .list, .all, .follower, .random: false
             }
         }

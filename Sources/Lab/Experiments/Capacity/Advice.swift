@@ -60,15 +60,15 @@ package struct Advice: Codable, Hashable, Sendable {
     init(_ sizing: Sizing, error: Double) throws(NoAdvice) {
         let requirements = sizing.requirements
         let options = sizing.options()
-        func machines(for growth: Double) -> Int? { options.first { $0.growth >= growth }?.cluster.machines }
+        func machines(for growth: Double) -> Int? { options.first { $0.advisable >= growth }?.cluster.machines }
         largestShare = sizing.shares.max() ?? 1
         largestShard = Limit(growth: sizing.largestShardGrowth, requirements)
 
-        let fewest = options.filter { $0.cluster.machines == machines(for: 1) && $0.growth >= 1 }
+        let fewest = options.filter { $0.cluster.machines == machines(for: 1) && $0.advisable >= 1 }
         // Nodes cost no money. So there are enough for the planned years and the error, as far as they clearly help.
-        let wanted = min(sizing.plannedGrowth / (1 - error), 0.95 * (fewest.map(\.growth).max() ?? 0))
-        guard let chosen = fewest.first(where: { $0.growth >= wanted }) else {
-            throw Self.shortage(options.max { $0.growth < $1.growth }, sizing)
+        let wanted = min(sizing.plannedGrowth / (1 - error), 0.95 * (fewest.map(\.advisable).max() ?? 0))
+        guard let chosen = fewest.first(where: { $0.advisable >= wanted }) else {
+            throw Self.shortage(options.max { $0.advisable < $1.advisable }, sizing)
         }
         cluster = chosen.cluster
         survival = sizing.survival
@@ -78,14 +78,14 @@ package struct Advice: Codable, Hashable, Sendable {
         resource = chosen.resource
         limit = Limit(growth: chosen.growth, requirements)
         hasEnoughShards = sizing.hasEnoughShards
-        lacksHeadroom = sizing.usableLoop > Sizing.usable
+        lacksHeadroom = chosen.growth < 1
         networkBytes = sizing.networkBytes
     }
 
     private static func shortage(_ best: Sizing.Option?, _ sizing: Sizing) -> NoAdvice {
         let share = sizing.shares.max() ?? 1
-        let resource = best?.resource ?? .loop
-        let rate = (best?.growth ?? 0) * sizing.requirements.highestRate
+        let resource = best?.lastResource ?? .loop
+        let rate = (best?.advisable ?? 0) * sizing.requirements.highestRate
         let remedy =
             switch resource {
             case .loop: sizing.hasEnoughShards ? "measure on faster cores" : "make more shards"

@@ -10,6 +10,11 @@ struct Sizing {
         let cluster: ClusterShape
         let growth: Double
         let resource: Advice.Resource
+        /// The most growth for which this cluster is advised. It is above `growth` if only the thread of the largest
+        /// shard lacks headroom there, because no other cluster would have more.
+        let advisable: Double
+        /// What runs out at `advisable`.
+        let lastResource: Advice.Resource
     }
 
     /// Event loops, cores, memory and disks are planned to be used up to this share.
@@ -33,8 +38,6 @@ struct Sizing {
     /// makes more, and each one pads the log to a whole block.
     private let neededRounds: Double
     private let mostRounds: Double
-    /// The planned utilisation of an event loop. It is above `usable` if the largest shard alone needs more today.
-    private(set) var usableLoop = Self.usable
 
     /// - Parameter best: the fastest trial of `curve` that has met the SLO.
     init(_ record: PlanRecord, _ requirements: PlanRequirements, _ model: CostModel, _ curve: Curve, best: Trial) {
@@ -67,7 +70,6 @@ struct Sizing {
             let nodesOnDisk = record.isElsewhere ? record.cluster.nodesPerMachine : carried.count
             mostLogBytes = carried.map(\.logBytes).sorted().suffix(nodesOnDisk).reduce(0, +)
         }
-        usableLoop = min(1, max(Self.usable, utilisation(.loop, largestShard, growth: 1.01)))
     }
 
     /// A node that leads the largest shard, and has no other.
@@ -105,11 +107,15 @@ struct Sizing {
         let groups = Dictionary(grouping: topology.nodes, by: \.machineName).values
         let loads = Set(groups.flatMap { workAfterEachLoss(of: $0, in: topology) })
         let ends = Advice.Resource.allCases.map { resource in
-            let limit = resource == .loop ? usableLoop : Self.usable
-            let first = loads.map { growth(until: resource, of: $0, reaches: limit) }.min() ?? 0
-            return Option(cluster: cluster, growth: first, resource: resource)
-        }
-        return ends.min { $0.growth < $1.growth }
+            (resource: resource, growth: loads.map { growth(until: resource, of: $0) }.min() ?? 0)
+        }.sorted { $0.growth < $1.growth }
+        let isBestPossible = ends[0].resource == .loop && ends[0].growth >= growth(until: .loop, of: largestShard)
+        var last = ends[0]
+        if isBestPossible { last.growth = largestShardGrowth }
+        if ends[1].growth < last.growth { last = ends[1] }
+        return Option(
+            cluster: cluster, growth: ends[0].growth, resource: ends[0].resource,
+            advisable: last.growth, lastResource: last.resource)
     }
 
     /// The shares of all payments that the nodes of a machine have, if they win every election after a loss.
@@ -144,7 +150,8 @@ struct Sizing {
     /// The growth at which the utilisation of a machine's resource reaches a limit, found by bisection.
     ///
     /// - Parameter nodes: the shares of all payments that the machine's nodes lead and follow.
-    private func growth(until resource: Advice.Resource, of nodes: [NodeWork], reaches limit: Double) -> Double {
+    private func growth(until resource: Advice.Resource, of nodes: [NodeWork], reaches limit: Double = usable) -> Double
+    {
         var fits = 1e-9
         var exceeds = 1e9
         while exceeds > 1.001 * fits {
