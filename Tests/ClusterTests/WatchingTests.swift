@@ -74,6 +74,7 @@ extension RealProcesses {
         let rare = [
             "suanpan_fault_active", "suanpan_clock_offset_seconds", "suanpan_shard_blocked", "suanpan_node_state",
             "suanpan_move_progress_ratio", "suanpan_stranded_replicas", "suanpan_fork_index",
+            "suanpan_backup_age_seconds",
         ]
         #expect(silent.allSatisfy { rare.contains($0.name) }, "no values: \(silent)")
 

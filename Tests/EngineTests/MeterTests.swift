@@ -30,6 +30,7 @@ struct MeterTests {
         let rare = [
             "suanpan_clock_offset_seconds", "suanpan_shard_blocked", "suanpan_node_state",
             "suanpan_move_progress_ratio", "suanpan_stranded_replicas", "suanpan_fork_index",
+            "suanpan_backup_age_seconds",
         ]
         #expect(Set(silent).isSubset(of: rare))
     }

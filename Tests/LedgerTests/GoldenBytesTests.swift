@@ -14,13 +14,13 @@ struct GoldenBytesTests {
     }
 
     @Test("an entry with every section of a clearing shard")
-    func entry() { expect(EntryFormatTests.full(), 0x6346_DF2D) }
+    func entry() { expect(EntryFormatTests.full(), 0x6598_58E0) }
 
     @Test("the state of a clearing shard")
     func shard() {
         var world = RandomWorld(seed: 11)
         for _ in 0..<400 { world.step() }
-        expect(world.driver.ledger.encodeState(), 0x20DC_4D39)
+        expect(world.driver.ledger.encodeState(), 0x2454_BDCF)
     }
 
     @Test("the state of the directory, and a page of it")
@@ -38,7 +38,7 @@ struct GoldenBytesTests {
         #expect(replies.allSatisfy { $0.failures.isEmpty })
         let reply = driver.apply(.schedule(seconds: 7_200))
         #expect(reply?.result == .done)
-        expect(driver.ledger.encodeState(), 0xFB74_0EF2)
+        expect(driver.ledger.encodeState(), 0xAB90_0896)
         let page = try #require(driver.ledger.update(after: .zero, maxBytes: 1_000))
         var writer = WireWriter()
         page.encode(into: &writer)

@@ -57,7 +57,7 @@ struct AdviceTests {
             }.summary
         }
         #expect(summary(0.7).advice?.lacksHeadroom == false && summary(0.95).advice?.lacksHeadroom == true)
-        #expect(summary(0.8).advice?.mostMachines == 3, "a thread without headroom still carries the error")
+        #expect(summary(0.75).advice?.mostMachines == 3, "a thread without headroom still carries the error")
         #expect(summary(1.05).verdict == .failed && summary(1.05).advice == nil)
         #expect(summary(1.05, largest: 0.1).advice?.cluster.shards == 10)
     }

@@ -38,7 +38,7 @@ package struct Advice: Codable, Hashable, Sendable {
     /// The smallest cluster that carries today's payments.
     package let cluster: ClusterShape
     package let survival: PlanRequirements.Survival
-    /// The machines that are needed if the model is as wrong as in its worst self-check. `nil` = no number is enough.
+    /// The machines that are needed if the model is off by the self-check's margin. `nil` = no number is enough.
     package let fewestMachines: Int
     package let mostMachines: Int?
     /// The machines that are needed at the end of the planned years. `nil` = no number is enough.
@@ -56,7 +56,7 @@ package struct Advice: Codable, Hashable, Sendable {
     /// The bytes per second between the nodes at today's peak.
     package let networkBytes: Double
 
-    /// - Parameter error: the worst error of the self-check, which is below 1.
+    /// - Parameter error: the margin of the self-check, which is below 1.
     init(_ sizing: Sizing, error: Double) throws(NoAdvice) {
         let requirements = sizing.requirements
         let options = sizing.options()

@@ -53,7 +53,7 @@ extension Forecast {
             case let most?: "\(advice.fewestMachines) to \(most) machines"
             case nil: "\(fewest) at best, and at worst no number is enough"
             }
-        let today = "With the worst error below (\((check?.worst.error ?? 0).wholePercent)): \(range)."
+        let today = "If the model is \((check?.margin ?? 0).wholePercent) off: \(range)."
         guard requirements.growth > 0 else { return today }
         let year = WallTime(milliseconds: requirements.date).year + requirements.years
         return "\(today) In \(year): \(advice.laterMachines?.counted("machine") ?? "too much load")."

@@ -64,7 +64,7 @@ package struct Forecast: Sendable {
         guard record.cluster.replicas > 1 || requirements.survive ?? .nothing == .nothing else {
             throw NoAdvice(.unknown, "this cluster shows nothing about replication; measure without --dir.")
         }
-        let advice = try Advice(Sizing(record, requirements, model, curve, best: best), error: worst.error)
+        let advice = try Advice(Sizing(record, requirements, model, curve, best: best), error: check.margin)
         // What the user's own machines have shown counts for more than the model.
         if hasEnough(for: advice), hasCarriedPeak == false {
             throw NoAdvice(

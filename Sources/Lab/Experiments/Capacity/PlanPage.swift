@@ -32,7 +32,7 @@ package enum PlanPage {
         let curves = Trial.Loss.allCases.map { record.curve($0, slo) }.filter { !$0.trials.isEmpty }
         let trials = curves.flatMap(\.trials)
         guard let highest = trials.map(\.rate).max() else { return "" }
-        let offered = Axis(.linear(to: 1.05 * highest), text: Readable.whole)
+        let offered = Axis(.linear(to: 1.05 * highest, parts: 10), text: Readable.whole)
         func series(_ value: (Trial) -> Double?) -> [Series] {
             curves.map { curve in
                 let points = curve.trials.map { Series.Point($0.rate, value($0)) }

@@ -72,6 +72,9 @@ package struct SelfCheck: Codable, Hashable, Sendable {
         return (ofRuns + probes.map { ($0.error, "capacity") }).max { $0.0 < $1.0 } ?? (0, "")
     }
 
+    /// The error that widens the advice. Even if both probes end as predicted, the capacity is no more exact.
+    var margin: Double { max(worst.error, 1 - 1 / Self.probeFactor) }
+
     /// A table whose cells have the predicted value, the measured one, and the error.
     var table: (header: [String], rows: [[String]]) {
         func cell(_ figure: Figure, places: Int) -> String {

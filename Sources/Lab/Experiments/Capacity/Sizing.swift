@@ -34,7 +34,7 @@ struct Sizing {
     private var mostLoop = 1.0
     private var mostLogBytes = Double.infinity
     private let residentBytes: Double
-    /// Rounds per second. A busy node needs as many as in the fastest trial within the SLO. A node with time to spare
+    /// Rounds per second. A busy node needs the fewest with which a trial has met the SLO. A node with time to spare
     /// makes more, and each one pads the log to a whole block.
     private let neededRounds: Double
     private let mostRounds: Double
@@ -46,7 +46,7 @@ struct Sizing {
         self.model = model
         survival = requirements.survive ?? [.city, .machine].first { $0.isPossible(in: record.cluster) } ?? .nothing
         residentBytes = record.trials.flatMap(\.nodes).map(\.residentBytes).max() ?? 0
-        neededRounds = best.nodes.map(\.rounds).max() ?? 0
+        neededRounds = record.trials.filter(curve.slo.isMet).compactMap { $0.nodes.map(\.rounds).max() }.min() ?? 0
         mostRounds = record.trials.flatMap(\.nodes).map(\.rounds).max() ?? 0
         base = record.cluster
         shares = best.shares
