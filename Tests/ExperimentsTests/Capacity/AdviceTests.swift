@@ -54,6 +54,7 @@ struct AdviceTests {
                 $0.peak = factor * limit
                 $0.largestDebtor = largest
                 $0.machine.cores = 1_024
+                $0.average = 1_000
             }.summary
         }
         #expect(summary(0.7).advice?.lacksHeadroom == false && summary(0.95).advice?.lacksHeadroom == true)
