@@ -12,7 +12,7 @@ struct GoodHistoryTests {
     private static let unused = [
         "ServedDuringFaults", "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly",
         "SettledOnce", "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "EqualRuns",
-        "KeptEntries", "OneHistory", "RefundsWithinPayment", "PaidOnce", "BillPaidOnce", "RecoveryMakesNoMoney",
+        "KeptEntries", "OneHistory", "RecoveryMakesNoMoney", "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
     ]
 
     private func expectValid(
