@@ -88,6 +88,7 @@ extension TimedProcesses {
             "plan", "--budget", "30s", "--mix", "transfers", "--slo", "p50=2s", "--errors", "10%", "--peak", "100",
             "--out", "\(cluster.root)/plan.json")
         #expect(plan.out.hasPrefix(plan.code == 0 ? "You need 3 machines" : "No advice: the self-check"), "\(plan)")
-        #expect(plan.error.contains("With a city lost: "), "\(plan)")
+        // All nodes are in one city.
+        #expect(plan.error.contains("With a node lost: "), "\(plan)")
     }
 }

@@ -39,6 +39,8 @@ package struct LoadConfiguration: Sendable {
     package var window: Int?
     /// Length of the warm-up at the beginning of the plan. Payments of the warm-up do not count.
     package var warmUpSeconds = 0.0
+    /// The largest amount that an institution debits at a bank, in minor units.
+    package var largestDebit = UInt64.max
     /// The most payments without an outcome. Payments that wait for their bank count too. Further payments are not
     /// sent, and count as `notSent`.
     package var maximumPending = 1 << 20

@@ -91,6 +91,7 @@ final class LoadEngine: ClientDriverOwner {
         self.journal = journal
         self.kept = kept
         self.generator = generator
+        self.generator.largestDebit = configuration.largestDebit
         banksAuthorise = generator.banksAuthorise
         payers = generator.banksAuthorise ? configuration.payers.map { Payers($0, seed: configuration.seed) } : nil
         if configuration.plants {

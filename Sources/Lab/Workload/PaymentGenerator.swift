@@ -78,6 +78,8 @@ package struct PaymentGenerator {
         .agreementDebit, .qrMerchantPresented, .qrConsumerPresented, .payout, .gatewayPayment,
     ]
 
+    /// See `LoadConfiguration.largestDebit`.
+    var largestDebit = UInt64.max
     /// `nil` for `LoadCredits.mixed`.
     private let choice: CreditorChoice?
 
@@ -171,7 +173,9 @@ package struct PaymentGenerator {
         }
         instruction.id = newID(debtor: debtor, instructing: institution)
         let gauss = normal.draw(&random)
-        instruction.amount = kind == .payout ? payoutAmount.amount(normal: gauss) : merchantAmount.amount(normal: gauss)
+        instruction.amount =
+            kind == .payout
+            ? payoutAmount.amount(normal: gauss) : min(largestDebit, merchantAmount.amount(normal: gauss))
         instruction.currency = kind == .payout ? institutionCurrencies[position] : bankCurrencies[bankPosition]
         instruction.kindCode = kind.rawValue
         instruction.drawAccounts(

@@ -116,7 +116,8 @@ package final class PlanStage: TrialCluster {
     package func trial(at rate: Double, seconds: Double, largestBank: Double?) async throws -> Trial {
         var experiment = try await experiment(at: rate, seconds: seconds)
         if let largestBank {
-            experiment.configure = { load in
+            experiment.configure = { [usual = experiment.configure] load in
+                usual(&load)
                 var banks = load.population.banks
                 let others = banks.dropFirst().reduce(0) { $0 + $1.share }
                 for other in banks.indices.dropFirst() { banks[other].share *= (1 - largestBank) / others }
@@ -146,6 +147,8 @@ package final class PlanStage: TrialCluster {
         var experiment = Experiment(scenario, on: testbed)
         experiment.stopsTestbed = false
         experiment.heals = false
+        // A running cluster may demand authorisation above its floor limit, and would reject larger transfers.
+        if !needsBanks { experiment.configure = { $0.largestDebit = Population.smallAmount } }
         return experiment
     }
 

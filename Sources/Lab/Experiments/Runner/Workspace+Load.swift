@@ -78,7 +78,8 @@ extension Workspace {
             certified.contains(id)
                 && population.permissions.contains { $0.instructing == id && $0.debtors == .every(.bank) }
         }
-        let banks = population.participants.filter { $0.kind == .bank }.map(\.id)
+        // A bank with stand-in uses a gateway, and so takes no generated payments.
+        let banks = population.participants.filter { $0.kind == .bank && !$0.hasStandIn }.map(\.id)
         guard !institutions.isEmpty, !banks.isEmpty else {
             throw Failure(
                 .experiment,
