@@ -27,6 +27,7 @@ package struct ServiceLevelObjective: Codable, Hashable, Sendable {
         guard payments.offered > 0 else { return "nothing sent" }
         if Double(payments.offered - payments.served) > errors * Double(payments.offered) { return "not all served" }
         if trial.latency(quantile) > milliseconds { return "too slow" }
+        guard trial.isSustained else { return "backlog grows" }
         // A trial is short. A queue that grows so fast would be too long within a minute.
         let isGrowing = 60 * trial.backlogGrowth > trial.rate * milliseconds / 1_000
         if isGrowing, trial.served < 0.99 * trial.rate { return "backlog grows" }
